@@ -9,10 +9,7 @@ int RunBackup(Context& context, const std::string& directory, bool force) {
   const client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   const auto backup = client::BackupMetadata(context.ClientOptions(), directory, force);
-  if (!backup) {
-    context.Fail(directory, backup.error());
-    return context.Finish();
-  }
+  if (!backup) return context.FinishWith(directory, backup.error());
   context.Succeed();
   if (context.options.json) {
     context.out.PrintJson({{"directory", directory},

@@ -73,10 +73,7 @@ int RunBalance(Context& context, const std::vector<std::string>& args) {
   WaitNotice notice(context, "");
   while (true) {
     const auto balance = client->Balance(BalanceAction::kRun, part, bytes_per_second);
-    if (!balance) {
-      context.Fail("", balance.error());
-      return context.Finish();
-    }
+    if (!balance) return context.FinishWith("", balance.error());
     if (balance->finished) {
       Show(context, *balance);
       if (!balance->balanced) context.Skip("", balance->state);

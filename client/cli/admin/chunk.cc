@@ -165,10 +165,7 @@ int RunChunk(Context& context, const std::vector<std::string>& args) {
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   const auto chunks = Find(*client, words[1], context.options.globbing());
-  if (!chunks) {
-    context.Fail(words[1], chunks.error());
-    return context.Finish();
-  }
+  if (!chunks) return context.FinishWith(words[1], chunks.error());
   if (context.options.json) {
     Json list = Json::array();
     for (const ChunkInfo& chunk : *chunks) list.push_back(FactsOf(chunk));

@@ -18,19 +18,13 @@ int RunConsole(Context& context, const std::vector<std::string>& args) {
   client::Options options = context.ClientOptions();
   options.on_wait = {};  // the page says when the master does not answer
   const auto loop = client::StartClient(options, client::Contact::kMaster);
-  if (!loop) {
-    context.Fail("", client::Public(loop.error()));
-    return context.Finish();
-  }
+  if (!loop) return context.FinishWith("", client::Public(loop.error()));
   std::unique_ptr<gateway::LocalConsole> console;
   const auto link = (*loop)->Run<picket::Result<std::string>>([&](FileSystem& files) {
     console = std::make_unique<gateway::LocalConsole>(files);
     return console->Start(static_cast<uint16_t>(port));
   });
-  if (!link) {
-    context.Fail("", client::Public(link.error()));
-    return context.Finish();
-  }
+  if (!link) return context.FinishWith("", client::Public(link.error()));
   const std::string& user = (*loop)->options().user;
   if (context.options.json) {
     context.out.PrintJsonLine({{"url", *link}, {"user", user}});

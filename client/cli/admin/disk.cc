@@ -47,18 +47,12 @@ int RunDisk(Context& context, const std::vector<std::string>& args) {
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   const auto server = FindServerId(*client, words[1]);
-  if (!server) {
-    context.Fail(words[1], server.error());
-    return context.Finish();
-  }
+  if (!server) return context.FinishWith(words[1], server.error());
   const auto action = verb == "ls"    ? client::DiskAction::kList
                       : verb == "add" ? client::DiskAction::kAdd
                                       : client::DiskAction::kRemove;
   const auto disks = client->Disks(*server, action, words.size() > 2 ? words[2] : std::string(), force);
-  if (!disks) {
-    context.Fail(words.size() > 2 ? words[2] : words[1], disks.error());
-    return context.Finish();
-  }
+  if (!disks) return context.FinishWith(words.size() > 2 ? words[2] : words[1], disks.error());
   context.Succeed();
   if (context.options.json) {
     Json list = Json::array();

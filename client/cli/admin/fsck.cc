@@ -163,10 +163,7 @@ int RunFsck(Context& context, const std::vector<std::string>& args) {
   for (std::string& server : options.look.gone) {
     if (ParseHexId(server)) continue;  // which is in no list if it has not registered with this master
     const auto id = FindServerId(*client, server);
-    if (!id) {
-      context.Fail(server, id.error());
-      return context.Finish();
-    }
+    if (!id) return context.FinishWith(server, id.error());
     server = *id;
   }
 
@@ -174,10 +171,7 @@ int RunFsck(Context& context, const std::vector<std::string>& args) {
   std::string cursor;
   do {
     auto page = client->Fsck(path, options.look, cursor);
-    if (!page) {
-      context.Fail(path, page.error());
-      return context.Finish();
-    }
+    if (!page) return context.FinishWith(path, page.error());
     cursor = std::move(page->cursor);
     report.Add(std::move(*page));
   } while (!cursor.empty());

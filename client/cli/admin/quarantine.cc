@@ -65,18 +65,12 @@ int RunQuarantine(Context& context, const std::vector<std::string>& args) {
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   const auto server = FindServerId(*client, words[1]);
-  if (!server) {
-    context.Fail(words[1], server.error());
-    return context.Finish();
-  }
+  if (!server) return context.FinishWith(words[1], server.error());
   const bool looks = verb == "ls" || dry_run;
   auto entries = looks               ? client->ListQuarantine(*server)
                  : verb == "restore" ? client->RestoreQuarantine(*server, names)
                                      : client->PurgeQuarantine(*server, names, force);
-  if (!entries) {
-    context.Fail(words[1], entries.error());
-    return context.Finish();
-  }
+  if (!entries) return context.FinishWith(words[1], entries.error());
   if (dry_run && !names.empty()) {
     std::erase_if(*entries, [&](const QuarantineEntry& e) { return std::ranges::find(names, e.name) == names.end(); });
   }

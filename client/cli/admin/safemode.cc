@@ -63,10 +63,7 @@ int WaitUntilOff(Context& context, Client& client, uint32_t timeout_ms) {
   WaitNotice notice(context, "");
   while (true) {
     const auto info = client.SafeMode();
-    if (!info) {
-      context.Fail("", info.error());
-      return context.Finish();
-    }
+    if (!info) return context.FinishWith("", info.error());
     const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(end - Clock::now());
     if (info->mode == "off" || left.count() <= 0) {
       Show(context, *info);

@@ -58,17 +58,11 @@ int RunScrub(Context& context, const std::vector<std::string>& args) {
   std::string id;
   if (words.size() == 2) {
     const auto found = FindServerId(*client, words[1]);
-    if (!found) {
-      context.Fail(words[1], found.error());
-      return context.Finish();
-    }
+    if (!found) return context.FinishWith(words[1], found.error());
     id = *found;
   }
   const auto servers = client->Scrub(id, words.front() == "now");
-  if (!servers) {
-    context.Fail("", servers.error());
-    return context.Finish();
-  }
+  if (!servers) return context.FinishWith("", servers.error());
   if (context.options.json) {
     Json list = Json::array();
     for (const client::ScrubInfo& server : *servers) list.push_back(FactsOf(server));

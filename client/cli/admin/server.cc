@@ -139,10 +139,7 @@ int RunServer(Context& context, const std::vector<std::string>& args) {
   }
   const bool maintain = action->second == ServerAction::kMaintain;
   const auto server = client->SetDuty(name, action->second, maintain ? away_ms : 0);
-  if (!server) {
-    context.Fail(name, server.error());
-    return context.Finish();
-  }
+  if (!server) return context.FinishWith(name, server.error());
   if (wait && (maintain || action->second == ServerAction::kDecommission)) {
     return AwaitMayStop(context, *client, *server, timeout_ms);
   }

@@ -82,10 +82,7 @@ int ExitCodeOfVerdict(const client::ClusterStatus& status) {
 
 int RunClusterStatus(Context& context) {
   const auto status = client::GetClusterStatus(context.ClientOptions());
-  if (!status) {
-    context.Fail("", status.error());
-    return context.Finish();
-  }
+  if (!status) return context.FinishWith("", status.error());
   if (context.options.json) {
     context.out.PrintJson(ClusterStatusAsJson(*status));
   } else {

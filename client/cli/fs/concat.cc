@@ -18,17 +18,11 @@ int RunConcat(Context& context, const std::vector<std::string>& args) {
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   const auto target = TargetPath(*client, paths.front(), context.options.globbing());
-  if (!target) {
-    context.Fail(paths.front(), target.error());
-    return context.Finish();
-  }
+  if (!target) return context.FinishWith(paths.front(), target.error());
   std::vector<std::string> sources;
   for (size_t i = 1; i < paths.size(); ++i) {
     const auto matches = NameOrMatches(*client, paths[i], context.options.globbing());
-    if (!matches) {
-      context.Fail(paths[i], matches.error());
-      return context.Finish();
-    }
+    if (!matches) return context.FinishWith(paths[i], matches.error());
     sources.insert(sources.end(), matches->begin(), matches->end());
   }
   const auto status = client->Concat(*target, sources, conditions);

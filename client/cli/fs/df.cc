@@ -30,10 +30,7 @@ int RunDf(Context& context, const std::vector<std::string>& args) {
   }
   if (!any_exists) return context.Finish();
   const auto cluster = client->ReportServers();
-  if (!cluster) {
-    context.Fail("", cluster.error());
-    return context.Finish();
-  }
+  if (!cluster) return context.FinishWith("", cluster.error());
   context.Succeed();
   const uint64_t total = cluster->total_bytes;
   const uint64_t free = cluster->free_bytes;

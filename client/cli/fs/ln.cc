@@ -24,10 +24,7 @@ int RunLn(Context& context, const std::vector<std::string>& args) {
   client::Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   const auto destination = RemoteDestination(*client, words[1], 1);
-  if (!destination) {
-    context.Fail(words[1], destination.error());
-    return context.Finish();
-  }
+  if (!destination) return context.FinishWith(words[1], destination.error());
   const std::string target = symbolic ? words[0] : ResolvePath(words[0], client->user());
   const std::string path =
       destination->For(BaseName(std::string_view(target).substr(0, target.find_last_not_of('/') + 1)));

@@ -20,10 +20,7 @@ constexpr const char* kTimeFormat = "%Y-%m-%d %H:%M:%S";
 
 int List(Context& context, Client& client, const std::string& path) {
   auto snapshots = client.Snapshots(path);
-  if (!snapshots) {
-    context.Fail(path, snapshots.error());
-    return context.Finish();
-  }
+  if (!snapshots) return context.FinishWith(path, snapshots.error());
   context.Succeed();
   if (context.options.json) {
     Json entries = Json::array();
@@ -46,10 +43,7 @@ int List(Context& context, Client& client, const std::string& path) {
 
 int Create(Context& context, Client& client, const std::string& path, const std::string& name) {
   auto taken = client.TakeSnapshot(path, name);
-  if (!taken) {
-    context.Fail(path, taken.error());
-    return context.Finish();
-  }
+  if (!taken) return context.FinishWith(path, taken.error());
   context.Succeed();
   if (context.options.json) {
     context.out.PrintJson(FactsOf(*taken));

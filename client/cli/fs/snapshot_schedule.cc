@@ -14,10 +14,7 @@ namespace {
 
 int ListSchedules(Context& context, const std::string& path) {
   const auto schedules = client::ListSnapshotSchedules(context.ClientOptions(), path);
-  if (!schedules) {
-    context.Fail(path, schedules.error());
-    return context.Finish();
-  }
+  if (!schedules) return context.FinishWith(path, schedules.error());
   context.Succeed();
   Json entries = Json::array();
   Table table({{"EVERY"}, {"KEEP"}, {"SNAPSHOTS"}, {"NEWEST"}, {"PATH"}, {"NAME"}});

@@ -45,10 +45,7 @@ int RunTest(Context& context, const std::vector<std::string>& args) {
 
   const auto matches = NameOrMatches(*client, paths.front(), context.options.globbing());
   if (!matches && matches.error().kind == client::ErrorKind::kNotFound) return kExitFailure;
-  if (!matches) {
-    context.Fail(paths.front(), matches.error());
-    return context.Finish();
-  }
+  if (!matches) return context.FinishWith(paths.front(), matches.error());
   for (const auto& status : client->StatMany(*matches)) {
     if (!status) {
       const client::ErrorKind kind = status.error().kind;

@@ -79,10 +79,7 @@ int RunWatch(Context& context, const std::vector<std::string>& args) {
 
   if (!resumes) {
     auto now = client->Watch(path, {});
-    if (!now) {
-      context.Fail(path, now.error());
-      return context.Finish();
-    }
+    if (!now) return context.FinishWith(path, now.error());
     options.cursor = std::move(now->cursor);
     if (print_cursor) {
       context.options.json ? context.out.PrintJson({{"cursor", options.cursor}})

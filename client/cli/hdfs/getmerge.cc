@@ -125,8 +125,7 @@ int RunGetmerge(Context& context, const std::vector<std::string>& args) {
   paths.pop_back();
   for (const std::string& argument : paths) {
     if (auto added = AddToMerge(context, *client, argument, &merge); !added) {
-      context.Fail(argument, added.error());
-      return context.Finish();
+      return context.FinishWith(argument, added.error());
     }
   }
   if (target == "-" || target == "/dev/stdout") {

@@ -26,10 +26,7 @@ uint64_t ParseAttachment(std::string_view text) {
 int RunLeaseMounts(Context& context, const std::vector<std::string>& words) {
   if (!words.empty()) return context.UsageError("mounts: it takes no arguments");
   const auto mounts = client::ListMounts(context.ClientOptions());
-  if (!mounts) {
-    context.Fail("", mounts.error());
-    return context.Finish();
-  }
+  if (!mounts) return context.FinishWith("", mounts.error());
   using enum Table::Align;
   Table table({{"ATTACHMENT", kRight},
                {"STATE"},

@@ -38,10 +38,7 @@ int Check(Context& context, const std::string& text, const std::string& server) 
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   const auto state = client->CheckSequencer(text, server);
-  if (!state) {
-    context.Fail("", state.error());
-    return context.Finish();
-  }
+  if (!state) return context.FinishWith("", state.error());
   Output& out = context.out;
   const std::string verdict(client::VerdictName(state->verdict));
   if (context.options.json) {
@@ -63,10 +60,7 @@ int Check(Context& context, const std::string& text, const std::string& server) 
 
 int Show(Context& context, const std::string& text) {
   const auto sequencer = client::ReadSequencer(text);
-  if (!sequencer) {
-    context.Fail("", sequencer.error());
-    return context.Finish();
-  }
+  if (!sequencer) return context.FinishWith("", sequencer.error());
   if (context.options.json) {
     context.out.PrintJson(FactsOf(*sequencer));
   } else {

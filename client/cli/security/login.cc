@@ -28,8 +28,7 @@ int RunLogin(Context& context, const std::vector<std::string>& args) {
   } else if (auto invitation = ReadInvitation(context, source)) {
     login.invitation = std::move(*invitation);
   } else {
-    context.Fail("", invitation.error());
-    return context.Finish();
+    return context.FinishWith("", invitation.error());
   }
   login.master = context.options.master;
   // A configuration file would hide the local cluster, which is the default as long as there is none.

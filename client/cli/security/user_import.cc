@@ -59,18 +59,14 @@ void PrintImportResults(Context& context, const std::vector<client::ImportResult
 
 int RunUserImport(Context& context, const std::string& passwd_file, const std::string& group_file, uint32_t min_uid,
                   const client::ImportOptions& how) {
-  const auto fail = [&context](const client::Error& error) {
-    context.Fail("", error);
-    return context.Finish();
-  };
   const auto passwd = ReadAccountFile(passwd_file);
-  if (!passwd) return fail(passwd.error());
+  if (!passwd) return context.FinishWith("", passwd.error());
   const auto group = ReadAccountFile(group_file);
-  if (!group) return fail(group.error());
+  if (!group) return context.FinishWith("", group.error());
   const auto accounts = ParseAccountFiles(*passwd, *group, min_uid);
   if (!accounts) return context.UsageError("import: " + accounts.error());
   const auto results = client::ImportUsers(context.ClientOptions(), *accounts, how);
-  if (!results) return fail(results.error());
+  if (!results) return context.FinishWith("", results.error());
   PrintImportResults(context, *results, how.dry_run);
   return context.Finish();
 }

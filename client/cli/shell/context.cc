@@ -205,6 +205,11 @@ int Context::Finish() {
   return lost_lock_ || guarded_ ? kExitFenced : outcome_.exit_code();
 }
 
+int Context::FinishWith(std::string_view object, const client::Error& error) {
+  Fail(object, error);
+  return Finish();
+}
+
 void Context::Report(std::string_view object, std::string_view text) {
   out.Flush();
   const std::string prefix = object.empty() ? "" : Abbreviated(object, kMaxObjectBytes) + ": ";

@@ -90,6 +90,8 @@ class Context {
   std::string FirstFailure();
   // The exit code of all that was reported. An interruption wins, and then a lost lock.
   int Finish();
+  // Fail, and then Finish.
+  int FinishWith(std::string_view object, const client::Error& error);
 
  private:
   bool UrisName(client::Client& client);

@@ -49,10 +49,7 @@ int RunAppendToFile(Context& context, const std::vector<std::string>& args) {
   std::vector<LocalSource> inputs;
   for (const std::string& name : names) {
     auto input = LocalSource::OfArgument(name);
-    if (!input) {
-      context.Fail(name, input.error());
-      return context.Finish();
-    }
+    if (!input) return context.FinishWith(name, input.error());
     inputs.push_back(std::move(*input));
   }
   std::vector<ByteSource> sources;
@@ -66,15 +63,9 @@ int RunAppendToFile(Context& context, const std::vector<std::string>& args) {
   client::Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   const auto target = TargetPath(*client, paths.back(), context.options.globbing());
-  if (!target) {
-    context.Fail(paths.back(), target.error());
-    return context.Finish();
-  }
+  if (!target) return context.FinishWith(paths.back(), target.error());
   const std::string& path = *target;
-  if (auto fits = CheckQuotaForWrite(*client, path, known_bytes); !fits) {
-    context.Fail(path, fits.error());
-    return context.Finish();
-  }
+  if (auto fits = CheckQuotaForWrite(*client, path, known_bytes); !fits) return context.FinishWith(path, fits.error());
   client::AppendOptions options = flags.Options();
   options.made.mode = NewCopyMode(context.options, {.mode = common_mode}) | client::kApplyUmask;
   options.made.replication = context.options.replication;

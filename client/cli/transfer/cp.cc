@@ -144,18 +144,12 @@ int RunCp(Context& context, const std::vector<std::string>& args) {
   Client* client = clusters->target.client;
   Client& from = *clusters->source.client;
   const auto destination = RemoteDestination(*client, paths.back(), paths.size() - 1, context.options.globbing());
-  if (!destination) {
-    context.Fail(paths.back(), destination.error());
-    return context.Finish();
-  }
+  if (!destination) return context.FinishWith(paths.back(), destination.error());
   paths.pop_back();
   // Hadoop's copy is a new file like any other, also if its source has only one replica.
   if (options.hadoop_shell && context.options.replication == 0) {
     const auto replication = ReplicationOfNewFiles(*client, *destination);
-    if (!replication) {
-      context.Fail(destination->path, replication.error());
-      return context.Finish();
-    }
+    if (!replication) return context.FinishWith(destination->path, replication.error());
     context.options.replication = *replication;
   }
 
@@ -169,8 +163,7 @@ int RunCp(Context& context, const std::vector<std::string>& args) {
   };
   if (!FitConditions(context, options.conditions, walk)) return context.Finish();
   if (auto fits = CheckQuotaForCopy(*client, *destination, walk, options.replace()); !fits) {
-    context.Fail(destination->path, fits.error());
-    return context.Finish();
+    return context.FinishWith(destination->path, fits.error());
   }
   const PlanSteps steps = CpSteps(context, *client,
                                   {.create = {.overwrite = options.replace(), .conditions = options.conditions},

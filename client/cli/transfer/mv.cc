@@ -50,10 +50,7 @@ int RunMv(Context& context, const std::vector<std::string>& args) {
   client::Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   const auto destination = RemoteDestination(*client, paths.back(), paths.size() - 1, context.options.globbing());
-  if (!destination) {
-    context.Fail(paths.back(), destination.error());
-    return context.Finish();
-  }
+  if (!destination) return context.FinishWith(paths.back(), destination.error());
   paths.pop_back();
   std::map<std::string, std::string> source_of;
   for (const std::string& argument : paths)

@@ -62,10 +62,7 @@ int PrintPartOfFile(Context& context, Arguments& arguments, const std::vector<st
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   const auto found = Expand(*client, paths.front(), context.options.globbing());
-  if (!found) {
-    context.Fail(paths.front(), found.error());
-    return context.Finish();
-  }
+  if (!found) return context.FinishWith(paths.front(), found.error());
   if (found->size() > 1) return context.UsageError("the pattern matches more than one file");
   const std::string& path = found->front().path;
   auto reader = client->Open(path);

@@ -93,10 +93,7 @@ int RunWrite(Context& context, const std::vector<std::string>& args) {
 
   const std::string name = paths.size() == 2 ? paths.front() : "-";
   auto source = LocalSource::OfArgument(name);
-  if (!source) {
-    context.Fail(name, source.error());
-    return context.Finish();
-  }
+  if (!source) return context.FinishWith(name, source.error());
   client::Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   const std::string path = ResolvePath(paths.back(), client->user());
@@ -104,10 +101,7 @@ int RunWrite(Context& context, const std::vector<std::string>& args) {
   options.made.replication = context.options.replication;
   options.made.chunk_size = context.options.chunk_size;
   const auto written = WriteFrom(context, *client, *source, path, *offset, options);
-  if (!written) {
-    context.Fail(path, written.error());
-    return context.Finish();
-  }
+  if (!written) return context.FinishWith(path, written.error());
   context.Succeed();
   if (context.options.json) context.out.PrintJson(FactsOf(*written));
   return context.Finish();
