@@ -9,8 +9,7 @@
 namespace picket {
 
 Result<InodeId> ParentOfInode(const Namespace& names, InodeId id) {
-  const auto entry = names.Get(id);
-  if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+  PICKET_ASSIGN(entry, names.Find(id));
   return entry ? Namespace::ParentId(entry->inode) : InodeId();
 }
 
@@ -42,8 +41,7 @@ Result<std::optional<Path>> DirectoryPaths::Of(InodeId directory) {
   size_t common = 0;
   while (directory != kRootInode) {
     if (!links_.contains(directory)) {
-      const auto entry = names_.Get(directory);
-      if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+      PICKET_ASSIGN(entry, names_.Find(directory));
       links_[directory] = entry ? Link{Namespace::ParentId(entry->inode), entry->inode.name()} : Link();
     }
     Link& link = links_.at(directory);

@@ -122,8 +122,7 @@ Status LinkPaths::ReadChain(InodeId directory) {
   Chain& chain = chains_[directory];
   if (chain.ids.empty()) chain.ids.push_back(directory);
   while (!IsCompleteChain(chain)) {
-    const auto entry = names_.Get(chain.ids.back());
-    if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+    PICKET_ASSIGN(entry, names_.Find(chain.ids.back()));
     chain.ids.push_back(entry ? Namespace::ParentId(entry->inode) : InodeId());
     if (entry) chain.path.insert(0, "/" + entry->inode.name());
   }

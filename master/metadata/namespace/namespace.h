@@ -132,6 +132,8 @@ class Namespace {
   Result<std::optional<Entry>> Lookup(InodeId parent, std::string_view name) const;
   // By id; kNotFound, also when the snapshot has gone.
   Result<Entry> Get(InodeId id, uint64_t as_of = kNow) const;
+  // The same, with nothing instead of kNotFound.
+  Result<std::optional<Entry>> Find(InodeId id, uint64_t as_of = kNow) const;
   // Up to `limit` entries of a directory with names > start_after, in byte order.
   Result<std::vector<Entry>> List(InodeId directory, std::string_view start_after, size_t limit) const;
   // The same for who changes nothing: in snapshots too.

@@ -14,8 +14,7 @@ namespace {
 Error NoSuchInode(InodeId id) { return {Code::kNotFound, fmt::format("no file or directory has the ID {}", id.value)}; }
 
 Result<Resolved> ResolveKeptFile(const Namespace& names, const proto::Caller* caller, InodeId id) {
-  auto file = names.Get(id);
-  if (!file && file.error().code != Code::kNotFound) return Fail(file.error());
+  PICKET_ASSIGN(file, names.Find(id));
   if (!file || caller == nullptr || !IsKeptFor(*caller, file->inode)) return Fail(NoSuchInode(id));
   PICKET_ASSIGN(root, names.Get(kRootInode));
   Path path = Path().Child(PathAt(id.value));

@@ -61,8 +61,7 @@ Status Namespace::VisitPathsOf(InodeId id, const std::function<bool(const Path&,
     visit(Path(), false);
     return {};
   }
-  auto entry = Get(id);
-  if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+  PICKET_ASSIGN(entry, Find(id));
   if (!entry || !IsLinked(entry->inode)) return {};
   DirectoryPaths directories(*this);
   const int count = 1 + entry->inode.other_names_size();

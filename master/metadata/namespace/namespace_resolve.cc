@@ -111,6 +111,13 @@ Status Resolved::CheckParent() const {
   return Fail(Code::kNotDirectory, fmt::format("{} is a file", path.Parent().Quoted()));
 }
 
+Result<std::optional<Entry>> Namespace::Find(InodeId id, uint64_t as_of) const {
+  auto entry = Get(id, as_of);
+  if (entry) return std::move(*entry);
+  if (entry.error().code == Code::kNotFound) return std::nullopt;
+  return Fail(std::move(entry).error());
+}
+
 Result<Entry> TargetOf(Result<Resolved> at) {
   if (!at) return Fail(at.error());
   PICKET_TRY(at->CheckExists());

@@ -34,8 +34,7 @@ Result<const PublicLookup::Place*> PublicLookup::PlaceOf(InodeId directory) {
       known = &found->second;
       break;
     }
-    const auto above = names_.Get(id);
-    if (!above && above.error().code != Code::kNotFound) return Fail(above.error());
+    PICKET_ASSIGN(above, names_.Find(id));
     if (!above || above->inode.trashed() || !Namespace::IsLinked(above->inode)) {
       known = &places_.emplace(id, Place{.is_removed = true}).first->second;
       break;

@@ -16,8 +16,7 @@ Result<std::vector<Entry>> DirectoryAndAbove(const Namespace& names, const proto
       caller.volume() != 0 && !PICKET_MUTANT(name_place_in_volume) ? InodeId(caller.volume()) : kRootInode;
   std::vector<Entry> chain;
   while (id) {
-    auto entry = names.Get(id);
-    if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+    PICKET_ASSIGN(entry, names.Find(id));
     if (!entry || !entry->is_directory()) break;
     chain.push_back(std::move(*entry));
     if (id == top) return chain;

@@ -127,8 +127,7 @@ Task<Status> PolicyWalker::Pass(const TaskContext& task, Tally* tally) {
     co_await Pace(tally, 1);
     co_await pool_.WaitWhilePaused();
     const InodeId id(keys::LastNumber(after));
-    const auto directory = names_.Get(id);
-    if (!directory && directory.error().code != Code::kNotFound) co_return Fail(directory.error());
+    PICKET_CO_ASSIGN(directory, names_.Find(id));
     if (directory && directory->inode.has_coding()) {
       PICKET_CO_TRY(co_await WalkTree(id, tally));
       continue;

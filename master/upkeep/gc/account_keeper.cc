@@ -69,8 +69,7 @@ Task<Status> AccountKeeper::AdvanceCounts(const TaskContext& task) {
 
 Result<bool> AccountKeeper::Advance(const TaskContext& task, InodeId directory) {
   PICKET_TRY(task.MayGoOn());
-  const auto entry = names_.Get(directory);
-  if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+  PICKET_ASSIGN(entry, names_.Find(directory));
   if (!entry || quotas_.all().contains(directory)) return true;
   if (directory != kRootInode && Namespace::IsDetached(entry->inode)) return true;
   PICKET_ASSIGN(below, counts_.at(directory).Step());

@@ -64,8 +64,7 @@ Task<Result<proto::OpenFileReportResponse>> OpenFileReports::Take(proto::OpenFil
   StepPacer pacer(env_, [&ordinary] { ordinary.clear(); });  // they may have been deleted meanwhile
   for (const proto::OpenFileReportRequest::File& known : report.files()) {
     if (pacer.Spend()) co_await pacer.Yield();
-    const auto file = names_.Get(InodeId(known.inode()));
-    if (!file && file.error().code != Code::kNotFound) co_return Fail(file.error());
+    PICKET_CO_ASSIGN(file, names_.Find(InodeId(known.inode())));
     if (file && !CheckVolumeReader(names_, report.caller(), *file)) continue;
     if (file && known.mount_root() && !report.from_reader()) {
       PICKET_CO_ASSIGN(kept, KeepRoot(report.caller(), *file));

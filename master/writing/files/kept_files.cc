@@ -12,8 +12,7 @@ namespace picket {
 Result<size_t> KeptFiles::Release(Batch* batch, uint64_t attachment, std::span<const uint64_t> files) const {
   std::vector<Entry> kept;  // handed over when nothing can fail any more
   for (const uint64_t id : std::set(files.begin(), files.end())) {
-    auto file = names_.Get(InodeId(id));
-    if (!file && file.error().code != Code::kNotFound) return Fail(file.error());
+    PICKET_ASSIGN(file, names_.Find(InodeId(id)));
     if (!file || file->inode.kept_for() == 0) continue;
     if (file->inode.kept_for() == attachment || PICKET_MUTANT(kept_release)) kept.push_back(std::move(*file));
   }

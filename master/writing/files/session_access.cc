@@ -56,8 +56,7 @@ Status CheckSessionUser(const Namespace& names, const SessionTable& sessions, In
             .WithNextStep("wait until the file is closed, then open it"));
   }
   if (!names.guards().volumes().empty()) {
-    const auto file = names.Get(inode);
-    if (!file && file.error().code != Code::kNotFound) return Fail(file.error());
+    PICKET_ASSIGN(file, names.Find(inode));
     if (file)
       PICKET_TRY(CheckVolumeWriter(names, caller != nullptr ? *caller : proto::Caller::default_instance(), *file));
   }

@@ -198,8 +198,7 @@ Result<BorderFindings> BorderSurvey::OfFile(Entry file) {
 }
 
 Result<std::optional<Entry>> BorderSurvey::FindInTree(InodeId id, Subtree* tree) const {
-  auto entry = names_.Get(id);
-  if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+  PICKET_ASSIGN(entry, names_.Find(id));
   for (int index = 0; entry && index <= entry->inode.other_names_size(); ++index) {
     Namespace::SelectName(&*entry, index);
     const InodeId future(entry->inode.replaces());
@@ -258,8 +257,7 @@ Result<BorderSurvey::Side> BorderSurvey::SideOf(InodeId directory) {
   std::vector<InodeId> passed{directory};
   std::optional<Side> side = KnownSideOf(directory);
   for (; !side; side = KnownSideOf(passed.back())) {
-    const auto entry = names_.Get(passed.back());
-    if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+    PICKET_ASSIGN(entry, names_.Find(passed.back()));
     const bool deleted = !entry || Namespace::IsLinkedAs(entry->inode, kRootInode, kTrashName);
     passed.push_back(deleted ? InodeId() : Namespace::ParentId(entry->inode));
   }

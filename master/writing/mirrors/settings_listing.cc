@@ -79,8 +79,7 @@ std::string SettingsListing::Relative(const Path& path) const {
 Result<proto::TreeSetting*> SettingsListing::Add(InodeId directory) {
   std::vector<std::string> below;
   for (InodeId id = directory; id != top_.id;) {
-    const auto entry = names_.Get(id, as_of_);
-    if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+    PICKET_ASSIGN(entry, names_.Find(id, as_of_));
     // In a snapshot, directories that it does not show may seem to contain each other.
     if (!entry || !Namespace::IsLinked(entry->inode) || below.size() > 2 * kMaxPathDepth) return nullptr;
     if (Namespace::IsLinkedAs(entry->inode, kRootInode, kTrashName)) return nullptr;

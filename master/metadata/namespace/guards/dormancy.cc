@@ -13,8 +13,7 @@ namespace picket {
 namespace {
 
 Result<std::optional<Entry>> FindDormantDirectory(const Namespace& names, InodeId id) {
-  auto entry = names.Get(id);
-  if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+  PICKET_ASSIGN(entry, names.Find(id));
   if (!entry || !entry->inode.has_dormancy()) return std::nullopt;
   return std::move(*entry);
 }
@@ -28,8 +27,7 @@ Result<std::optional<Entry>> DormantCopyOf(const Namespace& names, Entry entry) 
       if (!copy || *copy) return copy;
     }
     if (!Namespace::IsLinked(entry.inode)) return std::nullopt;
-    auto parent = names.Get(Namespace::ParentId(entry.inode));
-    if (!parent && parent.error().code != Code::kNotFound) return Fail(parent.error());
+    PICKET_ASSIGN(parent, names.Find(Namespace::ParentId(entry.inode)));
     if (!parent) return std::nullopt;
     entry = std::move(*parent);
   }

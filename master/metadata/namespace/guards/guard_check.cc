@@ -34,8 +34,7 @@ Result<InodeId> FindGuardAbove(const Namespace& names, InodeId id, std::set<Inod
       id = pinned == prepared->ids.end() ? InodeId() : *pinned;
       break;
     }
-    const auto directory = names.Get(id);
-    if (!directory && directory.error().code != Code::kNotFound) return Fail(directory.error());
+    PICKET_ASSIGN(directory, names.Find(id));
     id = directory ? Namespace::ParentId(directory->inode) : InodeId();
   }
   return names.guards().IsPinned(id) ? names.guards().GuardAtOrAbove(id) : InodeId();

@@ -113,8 +113,7 @@ Status QuotaAdjustments::Refresh() {
   for (; !stale_.empty(); stale_.erase(stale_.begin())) {
     const InodeId id = *stale_.begin();
     if (const auto old = parts_.extract(id)) AddToSums(old.mapped(), Sum() -= old.mapped().sum);
-    const auto entry = names_.Get(id);
-    if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+    PICKET_ASSIGN(entry, names_.Find(id));
     if (!entry || id == kRootInode) continue;
     PICKET_ASSIGN(sum, Read(id, entry->inode));
     if (sum == Sum()) continue;

@@ -304,8 +304,7 @@ Result<std::vector<Entry>> DiffWalk::Locate(InodeId id, const Entry& top) {
   std::vector<Entry> way;
   for (std::set<InodeId> passed; id != top.id && passed.insert(id).second;) {
     ++reads_;
-    auto entry = names_.Get(id, top.as_of);
-    if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+    PICKET_ASSIGN(entry, names_.Find(id, top.as_of));
     // The names of a file that has several are created and deleted, never renamed.
     if (!entry || IsLeftOut(*entry) || Namespace::HasOtherNames(entry->inode)) break;
     const InodeId parent = Namespace::ParentId(entry->inode);

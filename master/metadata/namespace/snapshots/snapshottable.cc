@@ -51,8 +51,7 @@ Result<proto::SnapshotResponse> MarkSnapshottable(Namespace& names, const proto:
   std::set<InodeId> marked;  // without this directory and the deleted ones
   size_t own = 0;
   for (const InodeId id : names.snapshots().marked()) {
-    const auto directory = names.Get(id);
-    if (!directory && directory.error().code != Code::kNotFound) return Fail(directory.error());
+    PICKET_ASSIGN(directory, names.Find(id));
     if (!directory || id == at->id) continue;
     marked.insert(id);
     if (directory->inode.owner() == request.caller().user()) ++own;
@@ -86,8 +85,7 @@ Result<proto::SnapshotResponse> ListSnapshottable(const Namespace& names, const 
       page.set_cursor(keys::EncodeU64(it->value - 1));
       break;
     }
-    const auto directory = names.Get(*it);
-    if (!directory && directory.error().code != Code::kNotFound) return Fail(directory.error());
+    PICKET_ASSIGN(directory, names.Find(*it));
     if (!directory || (directory->inode.owner() != caller.user() && !IsSuperuser(names.superusers(), caller))) continue;
     PICKET_ASSIGN(path, names.PathOf(*it));
     if (!path || path->IsWithin(Path().Child(kTrashName)) || !IsVisible(names, caller, *path)) continue;
