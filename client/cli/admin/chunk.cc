@@ -167,9 +167,7 @@ int RunChunk(Context& context, const std::vector<std::string>& args) {
   const auto chunks = Find(*client, words[1], context.options.globbing());
   if (!chunks) return context.FinishWith(words[1], chunks.error());
   if (context.options.json) {
-    Json list = Json::array();
-    for (const ChunkInfo& chunk : *chunks) list.push_back(FactsOf(chunk));
-    context.out.PrintJson({{"chunks", std::move(list)}});
+    context.out.PrintJson({{"chunks", FactsOfEach(*chunks)}});
     return context.Finish();
   }
   std::string path;

@@ -55,9 +55,7 @@ int RunDisk(Context& context, const std::vector<std::string>& args) {
   if (!disks) return context.FinishWith(words.size() > 2 ? words[2] : words[1], disks.error());
   context.Succeed();
   if (context.options.json) {
-    Json list = Json::array();
-    for (const client::DiskInfo& disk : *disks) list.push_back(FactsOf(disk));
-    context.out.PrintJson({{"server", *server}, {"disks", std::move(list)}});
+    context.out.PrintJson({{"server", *server}, {"disks", FactsOfEach(*disks)}});
   } else {
     Print(context.out, *disks);
   }

@@ -1,5 +1,6 @@
 #include "client/cli/admin/fenced_option.h"
 
+#include "client/blocking/error_map.h"
 #include "client/blocking/settings.h"
 
 namespace picket::cli {
@@ -13,12 +14,9 @@ client::Result<bool> IsHeldInCluster(client::Client& cluster, const std::string&
   }
   PICKET_ASSIGN(state, cluster.CheckSequencer(sequencer));
   if (state.verdict != client::Verdict::kStale) return true;  // the master judges the other cases at each change
-  client::Error ended;
-  ended.kind = client::ErrorKind::kFenced;
-  ended.code = "STALE_LOCK";
-  ended.message = "the lock of '" + state.sequencer.value_or(client::Sequencer()).path + "' is no longer held";
-  ended.next_step = "take the lock again and start over";
-  return std::unexpected(ended);
+  const std::string path = state.sequencer.value_or(client::Sequencer()).path;
+  return client::PublicFailure(Code::kStaleLock, "the lock of '" + path + "' is no longer held",
+                               "take the lock again and start over");
 }
 
 }  // namespace

@@ -75,9 +75,7 @@ int RunQuarantine(Context& context, const std::vector<std::string>& args) {
     std::erase_if(*entries, [&](const QuarantineEntry& e) { return std::ranges::find(names, e.name) == names.end(); });
   }
   if (context.options.json) {
-    Json list = Json::array();
-    for (const QuarantineEntry& entry : *entries) list.push_back(FactsOf(entry));
-    context.out.PrintJson({{"server", *server}, {"entries", std::move(list)}});
+    context.out.PrintJson({{"server", *server}, {"entries", FactsOfEach(*entries)}});
   } else {
     PrintEntries(context.out, *entries, !looks);
     if (dry_run) PrintLoss(context.out, *entries, force);

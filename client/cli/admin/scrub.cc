@@ -64,9 +64,7 @@ int RunScrub(Context& context, const std::vector<std::string>& args) {
   const auto servers = client->Scrub(id, words.front() == "now");
   if (!servers) return context.FinishWith("", servers.error());
   if (context.options.json) {
-    Json list = Json::array();
-    for (const client::ScrubInfo& server : *servers) list.push_back(FactsOf(server));
-    context.out.PrintJson({{"servers", std::move(list)}});
+    context.out.PrintJson({{"servers", FactsOfEach(*servers)}});
   } else {
     Print(context.out, *servers);
   }

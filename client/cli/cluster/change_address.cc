@@ -51,14 +51,13 @@ class ServerMove {
     std::map<std::string, std::string> settings = MovedAddresses();
     if (role_ != "master") PICKET_TRY(AddMasters(masters, replaced, &settings));
     const std::string path = server_.config_path();
-    const auto text = WithSettings(FileText(path), settings, path);
-    if (!text) return std::unexpected(text.error());
+    PICKET_ASSIGN(text, WithSettings(FileText(path), settings, path));
     const Service service = server_.service();
     // A server that listens on a name has to be restarted when the name has got another IP address.
     const bool stale = service.IsRunning() && to_.port != 0 && !CheckReachable(to_);
     if (role_ == "master") PlanMaster(masters);
     if (!settings.empty() || stale) machine_->plan.Add("Stop " + service.unit, [service] { return service.Stop(); });
-    if (!settings.empty()) machine_->plan.Add("Update " + path, [path, text] { return ReplaceFile(path, *text); });
+    if (!settings.empty()) machine_->plan.Add("Update " + path, [path, text] { return ReplaceFile(path, text); });
     machine_->plan.Add("Start " + service.unit, [service] { return service.Start(); });
     machine_->plan.AddWait(fmt::format("Wait until the {} is healthy", role_), [*this] { return AwaitServer(); });
     if (role_ == "gateway" && from_ != to_) PlanGatewayRecord();

@@ -136,9 +136,8 @@ DevResult<> PlanNewSettings(Machine& machine, const ServerSetup& server, const s
     });
   }
   const std::string& path = server.config_path();
-  const auto text = WithSettings(FileText(path), settings, path);
-  if (!text) return std::unexpected(text.error());
-  if (*text != FileText(path)) machine.plan.Add("Update " + path, [path, text] { return ReplaceFile(path, *text); });
+  PICKET_ASSIGN(text, WithSettings(FileText(path), settings, path));
+  if (text != FileText(path)) machine.plan.Add("Update " + path, [path, text] { return ReplaceFile(path, text); });
   return {};
 }
 

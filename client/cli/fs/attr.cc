@@ -12,7 +12,6 @@
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
-#include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/remote_walk.h"
 #include "common/base/erasure/code.h"
 #include "common/base/number.h"

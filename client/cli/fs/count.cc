@@ -8,7 +8,7 @@
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
-#include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/remote_walk.h"
 
 namespace picket::cli {
 namespace {
@@ -66,12 +66,7 @@ int RunCount(Context& context, const std::vector<std::string>& args) {
   if (header && !context.options.json) PrintCountHeader(context.out, quotas, !only_quotas, policy, space_width);
   Json entries = Json::array();
   for (const std::string& argument : paths) {
-    const auto found = Expand(*client, argument, context.options.globbing());
-    if (!found) {
-      context.Fail(argument, found.error());
-      continue;
-    }
-    for (const client::FileStatus& entry : *found) {
+    for (const client::FileStatus& entry : MatchesOf(context, *client, argument)) {
       const auto summary = only_quotas && !policy ? client::Summary() : client->Summarize(entry.path);
       if (!summary) {
         context.Fail(entry.path, summary.error());

@@ -6,6 +6,7 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/remote_walk.h"
 #include "common/base/erasure/code.h"
 
 namespace picket::cli {
@@ -116,12 +117,7 @@ int RunDu(Context& context, const std::vector<std::string>& args) {
   SpaceReport report(context, *client, human, apparent, header);
   for (const std::string& argument : paths) {
     if (IsMissingHome(*client, argument)) continue;
-    const auto found = Expand(*client, argument, context.options.globbing());
-    if (!found) {
-      context.Fail(argument, found.error());
-      continue;
-    }
-    for (const FileStatus& top : *found) {
+    for (const FileStatus& top : MatchesOf(context, *client, argument)) {
       const bool lists = !sum && top.type != FileType::kFile;
       report.Enter(lists ? top.path : "");
       if (!lists) {

@@ -1,4 +1,5 @@
 // ln and readlink.
+#include "client/blocking/error_map.h"
 #include "client/cli/engine/copy/destination.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/file_kind.h"
@@ -46,10 +47,8 @@ int RunReadlink(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   ForEachNamed(context, *client, paths, false, [&](const client::FileStatus& entry) -> client::Result<Json> {
     if (!IsSymlink(entry.special)) {
-      return std::unexpected(
-          client::Error{.kind = client::ErrorKind::kUnsupported,
-                        .code = "UNSUPPORTED",
-                        .message = fmt::format("it is {}, not a symbolic link", NamesOf(entry).phrase)});
+      return client::PublicFailure(Code::kUnsupported,
+                                   fmt::format("it is {}, not a symbolic link", NamesOf(entry).phrase));
     }
     if (!context.options.json) context.out.Print("{}\n", context.out.Name(entry.special.target));
     return FactsOf(entry);

@@ -10,6 +10,7 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/remote_walk.h"
 
 namespace picket::cli {
 namespace {
@@ -187,12 +188,7 @@ int RunLs(Context& context, const std::vector<std::string>& args) {
   Lister lister(context, *client, options);
   for (const std::string& argument : paths) {
     if (IsMissingHome(*client, argument)) continue;
-    const auto found = Expand(*client, argument, context.options.globbing());
-    if (!found) {
-      context.Fail(argument, found.error());
-      continue;
-    }
-    for (const FileStatus& top : *found) lister.List(top);
+    for (const FileStatus& top : MatchesOf(context, *client, argument)) lister.List(top);
   }
   if (context.options.json) context.out.PrintJson({{"entries", std::move(lister).entries()}});
   return context.Finish();

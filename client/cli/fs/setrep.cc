@@ -8,7 +8,7 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/interrupt.h"
-#include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/remote_walk.h"
 #include "client/cli/shell/wait_notice.h"
 #include "common/base/number.h"
 
@@ -133,12 +133,7 @@ int RunSetrep(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   Setter setter(context, *client, replication);
   for (const std::string& argument : words) {
-    const auto found = Expand(*client, argument, context.options.globbing());
-    if (!found) {
-      context.Fail(argument, found.error());
-      continue;
-    }
-    for (const FileStatus& entry : *found) setter.Set(entry);
+    for (const FileStatus& entry : MatchesOf(context, *client, argument)) setter.Set(entry);
   }
   if (wait && !setter.Wait()) return context.Finish();
   if (context.options.json) context.out.PrintJson({{"entries", std::move(setter).entries()}});

@@ -23,9 +23,7 @@ int List(Context& context, Client& client, const std::string& path) {
   if (!snapshots) return context.FinishWith(path, snapshots.error());
   context.Succeed();
   if (context.options.json) {
-    Json entries = Json::array();
-    for (const Snapshot& snapshot : *snapshots) entries.push_back(FactsOf(snapshot));
-    context.out.PrintJson({{"snapshots", std::move(entries)}});
+    context.out.PrintJson({{"snapshots", FactsOfEach(*snapshots)}});
     return context.Finish();
   }
   if (snapshots->empty()) {

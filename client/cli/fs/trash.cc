@@ -86,16 +86,15 @@ class TrashCan {
   }
 
   struct Found {
-    std::string path;          // in the trash
-    std::string former_path;   // "" if that is not known
-    std::string deleted_path;  // the former path of the entry that it is or lies in
+    std::string path;         // in the trash
+    std::string former_path;  // "" if that is not known
   };
   // What was deleted last of that name, by itself or with a directory above it. `path` is as for PathInside.
   client::Result<std::optional<Found>> Newest(const std::string& path) const {
     for (const FileStatus& entry : entries_) {
       const auto found = FindIn(entry, path);
       if (!found) return std::unexpected(found.error());
-      if (const auto& inner = *found) return Found{inner->path, inner->trashed_from, entry.trashed_from};
+      if (const auto& inner = *found) return Found{inner->path, inner->trashed_from};
     }
     return std::nullopt;
   }
@@ -131,9 +130,7 @@ std::vector<std::string> Resolved(const Client& client, const std::vector<std::s
 
 void List(Context& context, const TrashCan& can, bool whole) {
   if (context.options.json) {
-    Json entries = Json::array();
-    for (const FileStatus& entry : can.entries()) entries.push_back(FactsOf(entry));
-    return context.out.PrintJson({{"entries", std::move(entries)}});
+    return context.out.PrintJson({{"entries", FactsOfEach(can.entries())}});
   }
   if (can.entries().empty()) {
     return context.out.Write(whole ? "The trash is empty.\n" : "Nothing from there is in the trash.\n");
@@ -198,7 +195,7 @@ void RestoreRecent(Context& context, Client& client, const TrashCan& can, Nanos 
     context.Fail("", kExitNotFound, "NOT_FOUND: nothing from there went to the trash in that time; see: picket trash ls");
   }
   for (const auto& [former_path, path] : newest) {
-    Restore(context, client, TrashCan::Found{path, former_path, former_path}, former_path, "", restored);
+    Restore(context, client, TrashCan::Found{path, former_path}, former_path, "", restored);
   }
 }
 

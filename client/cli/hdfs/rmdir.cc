@@ -1,3 +1,4 @@
+#include "client/blocking/error_map.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_walk.h"
@@ -16,10 +17,7 @@ int RunRmdir(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   ForEachNamed(context, *client, paths, false, [&](const client::FileStatus& entry) -> client::Result<Json> {
     if (entry.type != client::FileType::kDirectory) {
-      return std::unexpected(client::Error{.kind = client::ErrorKind::kNotDirectory,
-                                           .code = "NOT_DIRECTORY",
-                                           .message = "it is a file",
-                                           .next_step = "picket rm removes files"});
+      return client::PublicFailure(Code::kNotDirectory, "it is a file", "picket rm removes files");
     }
     // The condition keeps a file that has taken the name meanwhile from being removed.
     const auto removed = client->Remove(entry.path, {.skip_trash = true, .conditions = OfObject({}, entry)});

@@ -9,6 +9,7 @@
 #include <cctype>
 #include <utility>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/output/text.h"
 
 namespace picket::cli {
@@ -52,10 +53,8 @@ bool HasSignature(std::string_view head, std::string_view signature) {
 }
 
 std::unexpected<client::Error> NotDecoded(std::string_view format, std::string next_step) {
-  return std::unexpected(client::Error{.kind = client::ErrorKind::kUnsupported,
-                                       .code = "UNSUPPORTED",
-                                       .message = fmt::format("the {} format is not decoded", format),
-                                       .next_step = std::move(next_step)});
+  return client::PublicFailure(Code::kUnsupported, fmt::format("the {} format is not decoded", format),
+                               std::move(next_step));
 }
 
 client::Result<> CheckDecodable(const std::string& path, std::string_view head) {
@@ -75,10 +74,8 @@ client::Result<> CheckDecodable(const std::string& path, std::string_view head) 
 }
 
 std::unexpected<client::Error> InvalidCompression(std::string_view cause) {
-  return std::unexpected(client::Error{.kind = client::ErrorKind::kCorrupt,
-                                       .code = "CORRUPT",
-                                       .message = fmt::format("the content cannot be decompressed: {}", cause),
-                                       .next_step = "picket cat prints the bytes as they were stored"});
+  return client::PublicFailure(Code::kCorrupt, fmt::format("the content cannot be decompressed: {}", cause),
+                               "picket cat prints the bytes as they were stored");
 }
 
 }  // namespace

@@ -57,9 +57,7 @@ void List(Context& context, Client& client, const std::string& under) {
     context.Warn(under, "no file at or below this path is open or locked");
   }
   if (context.options.json) {
-    Json list = Json::array();
-    for (const LeaseInfo& lease : *leases) list.push_back(FactsOf(lease));
-    context.out.PrintJson({{"leases", std::move(list)}});
+    context.out.PrintJson({{"leases", FactsOfEach(*leases)}});
     return;
   }
   using enum Table::Align;

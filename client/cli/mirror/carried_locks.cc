@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/output/file_kind.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/remote_path.h"
@@ -14,10 +15,7 @@ namespace picket::cli {
 namespace {
 
 std::unexpected<client::Error> UnusableLock(const std::string& path, std::string_view why, std::string next_step) {
-  return std::unexpected(client::Error{.kind = client::ErrorKind::kConflict,
-                                       .code = "CONFLICT",
-                                       .message = fmt::format("{} {}", path, why),
-                                       .next_step = std::move(next_step)});
+  return client::PublicFailure(Code::kConflict, fmt::format("{} {}", path, why), std::move(next_step));
 }
 
 }  // namespace
@@ -61,8 +59,7 @@ client::Result<> CarriedLocks::Create(const std::string& path, bool directory,
       !left && left.error().kind != client::ErrorKind::kNotFound) {
     return std::unexpected(left.error());
   }
-  const auto made = directory ? client_.Mkdir(temporary, /*parents=*/false) : client_.WriteFile(temporary, "");
-  if (!made) return std::unexpected(made.error());
+  PICKET_TRY(directory ? client_.Mkdir(temporary, /*parents=*/false) : client_.WriteFile(temporary, ""));
   const auto set = permissions.owner().empty() ? client::Result<>()
                                                : SetCarriedPermissions(context_, client_, temporary, permissions);
   return set ? client_.Rename(temporary, path) : set;

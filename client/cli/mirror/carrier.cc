@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/mirror/carried_locks.h"
 #include "client/cli/mirror/destination.h"
 #include "client/cli/output/text.h"
@@ -17,12 +18,9 @@ namespace {
 using proto::TreeSetting;
 
 std::unexpected<client::Error> RoleIsChanging(std::string_view side, const std::string& path) {
-  return std::unexpected(client::Error{
-      .kind = client::ErrorKind::kConflict,
-      .code = "CONFLICT",
-      .message = fmt::format("a promotion or a demotion of the {} was not finished", side),
-      .next_step = fmt::format("run 'picket mirror promote {0}' or 'picket mirror demote {0}' in its cluster",
-                               ShellQuoted(path))});
+  return client::PublicFailure(
+      Code::kConflict, fmt::format("a promotion or a demotion of the {} was not finished", side),
+      fmt::format("run 'picket mirror promote {0}' or 'picket mirror demote {0}' in its cluster", ShellQuoted(path)));
 }
 
 }  // namespace
@@ -87,10 +85,7 @@ client::Result<> SettingsCarrier::CheckQuotas() const {
                     ShellQuoted(at_source_.version ? PathInTree(options_.target, setting.path()) : directory),
                     at_source_.version ? "at the destination after its promotion" : "at the source");
     if (refuses) {
-      return std::unexpected(client::Error{.kind = client::ErrorKind::kNoSpace,
-                                           .code = "QUOTA_EXCEEDED",
-                                           .message = problem + " (nothing was changed)",
-                                           .next_step = remedy});
+      return client::PublicFailure(Code::kQuotaExceeded, problem + " (nothing was changed)", remedy);
     }
     context_.Warn(directory, fmt::format("{}; {}", problem, remedy));
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/output/text.h"
 #include "common/base/error.h"
 #include "common/base/mutation.h"
@@ -44,11 +45,10 @@ client::Result<std::optional<client::MirrorEnd>> FindDestinationRecord(client::C
 }
 
 client::Result<> MirrorDestination::Load() {
-  const auto notes = client_.Xattrs(lock_);
-  if (!notes) return std::unexpected(notes.error());
+  PICKET_ASSIGN(notes, client_.Xattrs(lock_));
   const auto note = [&notes](std::string_view name) {
-    const auto found = std::ranges::find(*notes, name, &client::Xattr::name);
-    return found == notes->end() ? "" : found->value;
+    const auto found = std::ranges::find(notes, name, &client::Xattr::name);
+    return found == notes.end() ? "" : found->value;
   };
   round_ = note(kRoundNote);
   guard_is_for_round_ = note(kRoundGuardNote) == path_;
@@ -109,13 +109,11 @@ client::Result<> MirrorDestination::KeepInterrupted(bool limited) {
   if (!limited || count < kMaxInterruptedSnapshots) {
     return Keep(kInterruptedPrefix, "whatever others have changed since a round was interrupted, which is now undone");
   }
-  return std::unexpected(client::Error{
-      .kind = client::ErrorKind::kConflict,
-      .code = "CONFLICT",
-      .message =
-          fmt::format("others may have changed it during {} interrupted rounds, each of which has a snapshot", count),
-      .next_step = fmt::format("save what you need from them, and run 'picket snapshot rm {} {}NUMBER' there",
-                               ShellQuoted(path_), kInterruptedPrefix)});
+  return client::PublicFailure(
+      Code::kConflict,
+      fmt::format("others may have changed it during {} interrupted rounds, each of which has a snapshot", count),
+      fmt::format("save what you need from them, and run 'picket snapshot rm {} {}NUMBER' there", ShellQuoted(path_),
+                  kInterruptedPrefix));
 }
 
 client::Result<> MirrorDestination::BeginRound(const std::string& base) {

@@ -129,19 +129,18 @@ client::Result<client::FileStatus> Patcher::Clone(const Patch& patch, const Plan
 
 client::Result<client::FileStatus> Patcher::Write(const Patch& patch, Progress& progress, const PlannedItem& file,
                                                   const std::string& path) const {
-  const auto reader = from_.Open(file.source);
-  if (!reader) return std::unexpected(reader.error());
+  PICKET_ASSIGN(reader, from_.Open(file.source));
   auto copy = Clone(patch, file, path);
   if (!copy) return copy;
   const SparseSource source{
       .length = file.length,
       .data = patch.plan.send,
-      .read = [&reader](uint64_t offset, void* into, size_t size) { return (*reader)->ReadAt(offset, into, size); },
+      .read = [&reader](uint64_t offset, void* into, size_t size) { return reader->ReadAt(offset, into, size); },
       .check_unchanged = [] { return client::Result<>(); }};  // it is in a snapshot
   copy = WriteInto(context_, to_, progress, source, path, {.if_revision = copy->create_revision});
   const uint32_t replication = context_.options.replication != 0
                                    ? context_.options.replication
-                                   : std::min((*reader)->status().replication, trees_.max_replication);
+                                   : std::min(reader->status().replication, trees_.max_replication);
   if (copy && copy->replication < replication) copy = to_.SetReplication(path, replication);
   return copy ? to_.SetTimes(path, file.mtime_ns) : copy;
 }

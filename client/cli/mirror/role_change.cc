@@ -8,6 +8,7 @@
 #include <tuple>
 #include <vector>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/remote_path.h"
 #include "common/base/error.h"
@@ -34,10 +35,7 @@ int RankOf(const TreeSetting& setting) {
 bool IsOfGuard(const TreeSetting& setting) { return setting.has_guard() || setting.has_mark(); }
 
 std::unexpected<client::Error> NeedsSuperuser(std::string message) {
-  return std::unexpected(client::Error{.kind = client::ErrorKind::kPermissionDenied,
-                                       .code = "PERMISSION_DENIED",
-                                       .message = std::move(message),
-                                       .next_step = "have a superuser run this command"});
+  return client::PublicFailure(Code::kPermissionDenied, std::move(message), "have a superuser run this command");
 }
 
 std::unexpected<client::Error> AboutSetting(const TreeSetting& setting, const std::string& top, client::Error error) {
@@ -148,11 +146,8 @@ client::Result<> RoleChange::FreeVolume(const std::string& directory, bool force
     if (force || !mount.ending) ids.push_back(mount.id);
   }
   if (!force && !ids.empty()) {
-    return std::unexpected(
-        client::Error{.kind = client::ErrorKind::kLeaseHeld,
-                      .code = "LEASE_CONFLICT",
-                      .message = fmt::format("the volume {} is held or granted", volume.name),
-                      .next_step = "stop its service and revoke its grants, or fence them with --force"});
+    return client::PublicFailure(Code::kLeaseConflict, fmt::format("the volume {} is held or granted", volume.name),
+                                 "stop its service and revoke its grants, or fence them with --force");
   }
   for (const std::string& id : ids) {
     if (auto revoked = cluster().RevokeVolume(volume.name, id); !revoked) return revoked;

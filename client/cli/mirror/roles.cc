@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/mirror/destination.h"
 #include "client/cli/mirror/object_steps.h"
 #include "client/cli/mirror/role_change.h"
@@ -27,10 +28,7 @@ client::Result<std::string> LockOfMirror(client::Client& client, const MirroredD
   if (!record || record->lock.empty())
     return directory.lock.empty() ? DefaultMirrorLock(directory.path) : directory.lock;
   if (directory.lock.empty() || directory.lock == record->lock) return record->lock;
-  return std::unexpected(client::Error{.kind = client::ErrorKind::kInvalidArgument,
-                                       .code = "INVALID_ARGUMENT",
-                                       .message = "its mirror uses the lock " + record->lock,
-                                       .next_step = "leave out --lock"});
+  return client::PublicFailure(Code::kInvalidArgument, "its mirror uses the lock " + record->lock, "leave out --lock");
 }
 
 // The directory can also have the snapshots of a mirror from it, which may show an unfinished round.
@@ -52,12 +50,9 @@ client::Result<client::Snapshot> LastCompleteRound(client::Client& client, const
   }
   // A former source has had no round if there was nothing to bring back.
   if (const auto found = newest_with(kMirrorSnapshotPrefix); !noted && found != snapshots.rend()) return *found;
-  return std::unexpected(client::Error{
-      .kind = client::ErrorKind::kNotFound,
-      .code = "NOT_FOUND",
-      .message = "it has no snapshot of a complete round of a mirror",
-      .next_step =
-          fmt::format("to use it as it is, stop its mirror and run 'picket mirror forget {}'", ShellQuoted(path))});
+  return client::PublicFailure(
+      Code::kNotFound, "it has no snapshot of a complete round of a mirror",
+      fmt::format("to use it as it is, stop its mirror and run 'picket mirror forget {}'", ShellQuoted(path)));
 }
 
 client::Result<> ClearGuardOfMirror(client::Client& client, const std::string& path, const std::string& lock) {

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/engine/sync/tree_sync.h"
 #include "client/cli/mirror/carrier.h"
 #include "client/cli/mirror/destination.h"
@@ -33,13 +34,6 @@ std::string BaseMark(const std::string& name, int64_t source_ns, int64_t target_
 }
 
 int64_t MirrorClock() { return std::chrono::nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count(); }
-
-client::Error MirrorConflict(std::string message, std::string next_step) {
-  return {.kind = client::ErrorKind::kConflict,
-          .code = "CONFLICT",
-          .message = std::move(message),
-          .next_step = std::move(next_step)};
-}
 
 bool IsHeldByAnother(const client::Error& error) { return error.code == "LEASE_CONFLICT"; }
 
@@ -139,13 +133,11 @@ class MirrorRound {
   client::Result<> CheckNotPromoted() const {
     PICKET_ASSIGN(record, FindDestinationRecord(*target_.client, options_.target));
     if (!record || !record->promoted) return {};
-    return std::unexpected(
-        client::Error{.kind = client::ErrorKind::kFenced,
-                      .code = "STALE_LOCK",
-                      .message = "it has been promoted, so people work there and no mirror may change it",
-                      .next_step = fmt::format("stop this mirror, and mirror their work back; 'picket mirror demote "
-                                               "{}' in that cluster makes it a destination again",
-                                               ShellQuoted(options_.target))});
+    return client::PublicFailure(Code::kStaleLock,
+                                 "it has been promoted, so people work there and no mirror may change it",
+                                 fmt::format("stop this mirror, and mirror their work back; 'picket mirror demote "
+                                             "{}' in that cluster makes it a destination again",
+                                             ShellQuoted(options_.target)));
   }
 
   // After a fail-back, the source may have files that an interrupted round has copied in part.
@@ -155,11 +147,11 @@ class MirrorRound {
     if (apart_) locks.insert(options_.lock);
     for (const std::string& lock : locks) {
       if ((!apart_ && lock == options_.lock) || MarkOn(source_, lock, kRoundNote) != RoundMark()) continue;
-      return std::unexpected(MirrorConflict(
-          "a round of the mirror to this directory was not finished, so files in it may be incomplete",
+      return client::PublicFailure(
+          Code::kConflict, "a round of the mirror to this directory was not finished, so files in it may be incomplete",
           fmt::format("go back to its last complete round with 'picket mirror promote --lock {0} {1}' in that cluster; "
                       "if people have worked there, check its files and run 'picket mirror forget {1}' instead",
-                      ShellQuoted(lock), ShellQuoted(options_.source))));
+                      ShellQuoted(lock), ShellQuoted(options_.source)));
     }
     return {};
   }
@@ -335,12 +327,13 @@ class MirrorRound {
     const bool later = base_.empty() || (last_received_.starts_with(prefix_) && last_received_ > base_);
     if (last_received_.empty() || !later || IsAbsent(target_.client->Stat(ContentOf(options_.target, last_received_))))
       return {};
-    return std::unexpected(MirrorConflict(
+    return client::PublicFailure(
+        Code::kConflict,
         fmt::format("it has the round {}, {}; if the source was restored or rebuilt, this copy is the better one",
                     last_received_,
                     base_.empty() ? "but no snapshot in common with the source" : "which the source lacks"),
         fmt::format("compare the two; to keep this one, run 'picket mirror promote {}' there and mirror it back",
-                    ShellQuoted(options_.target))));
+                    ShellQuoted(options_.target)));
   }
 
   // What has changed at the destination since the base. Without a base, one change stands for all its content.
@@ -349,16 +342,17 @@ class MirrorRound {
     if (base_.empty()) {
       PICKET_ASSIGN(page, target_.client->List(options_.target, {}, 1));
       if (accepted || page.entries.empty()) return std::vector<client::SnapshotChange>(page.entries.size());
-      return std::unexpected(MirrorConflict("it is not empty, and has no snapshot in common with the source",
-                                            "choose a new directory, or replace its content with --overwrite"));
+      return client::PublicFailure(Code::kConflict, "it is not empty, and has no snapshot in common with the source",
+                                   "choose a new directory, or replace its content with --overwrite");
     }
     auto changes = client::ExactSnapshotDiff(target_.options, options_.target, base_, "", /*only_first=*/!accepted);
     if (!changes || changes->empty() || accepted) return changes;
-    return std::unexpected(
-        MirrorConflict(fmt::format("it has been changed since the last round, for example ./{}", changes->back().path),
-                       fmt::format("see 'picket snapshot diff {} {}' there, which omits new times and links; mirror "
-                                   "those changes back, or move them into a snapshot with --overwrite",
-                                   ShellQuoted(options_.target), base_)));
+    return client::PublicFailure(
+        Code::kConflict,
+        fmt::format("it has been changed since the last round, for example ./{}", changes->back().path),
+        fmt::format("see 'picket snapshot diff {} {}' there, which omits new times and links; mirror "
+                    "those changes back, or move them into a snapshot with --overwrite",
+                    ShellQuoted(options_.target), base_));
   }
 
   bool Copy(const client::Snapshot& snapshot, const std::vector<client::SnapshotChange>& unexpected, EntryRules rules,

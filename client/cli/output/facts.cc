@@ -116,8 +116,6 @@ Json FactsOf(const client::ServerInfo& server) {
 }
 
 Json FactsOf(const client::ClusterInfo& cluster) {
-  Json servers = Json::array();
-  for (const client::ServerInfo& server : cluster.servers) servers.push_back(FactsOf(server));
   return Json{
       {"master", cluster.master},
       {"cluster_id", cluster.cluster_id},
@@ -136,7 +134,7 @@ Json FactsOf(const client::ClusterInfo& cluster) {
       {"chunks_misplaced", cluster.chunks_misplaced},
       {"garbage_chunks", cluster.garbage_chunks},
       {"coded", FactsOf(cluster.coded)},
-      {"servers", std::move(servers)},
+      {"servers", FactsOfEach(cluster.servers)},
   };
 }
 
@@ -159,8 +157,6 @@ Json FactsOf(const client::SafeModeInfo& info) {
                        {"path", chunk.path.empty() ? Json() : Json(chunk.path)},
                        {"last_on", chunk.last_on}});
   }
-  Json absent = Json::array();
-  for (const client::ServerInfo& server : info.absent_servers) absent.push_back(FactsOf(server));
   return Json{
       {"mode", info.mode},
       {"reason", info.reason},
@@ -171,7 +167,7 @@ Json FactsOf(const client::SafeModeInfo& info) {
       {"extension_left_ms", info.extension_left_ms},
       {"missing_count", info.missing_count},
       {"missing", std::move(missing)},
-      {"absent_servers", std::move(absent)},
+      {"absent_servers", FactsOfEach(info.absent_servers)},
   };
 }
 

@@ -23,4 +23,11 @@ Json FactsOf(const client::ScrubInfo& server);
 Json FactsOf(const client::DiskInfo& disk);
 Json FactsOf(const client::AdoptReport& report);
 
+template <class T>
+Json FactsOfEach(const std::vector<T>& items) {
+  Json array = Json::array();
+  for (const T& item : items) array.push_back(FactsOf(item));
+  return array;
+}
+
 }  // namespace picket::cli

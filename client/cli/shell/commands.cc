@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/cli/output/text.h"
+#include "common/obs/nearest.h"
 
 namespace picket::cli {
 namespace {
@@ -204,9 +204,9 @@ std::string_view NearestCommand(std::string_view word) {
   std::string_view nearest;
   if (word.size() > kMaxMisspellingBytes) return nearest;
   // Two slips in a long word, one in a short one.
-  int best = word.size() > 3 ? 3 : 2;
+  size_t best = word.size() > 3 ? 3 : 2;
   for (const Command& command : kCommands) {
-    const int distance = EditDistance(word, command.name);
+    const size_t distance = EditDistance(word, command.name);
     if (distance < best) {
       best = distance;
       nearest = command.name;

@@ -6,6 +6,8 @@
 #include <cstdlib>
 #include <fstream>
 
+#include "client/blocking/error_map.h"
+
 namespace picket::cli {
 
 client::Result<std::map<std::string, std::string>> ReadHadoopSite(std::string_view name) {
@@ -23,10 +25,8 @@ client::Result<std::map<std::string, std::string>> ReadHadoopSite(std::string_vi
       properties[property.get("name", "")] = property.get("value", "");
     }
   } catch (const std::exception& error) {
-    return std::unexpected(client::Error{.kind = client::ErrorKind::kInvalidArgument,
-                                         .code = "INVALID_ARGUMENT",
-                                         .message = fmt::format("{} cannot be parsed: {}", path, error.what()),
-                                         .next_step = "correct it, or unset HADOOP_CONF_DIR"});
+    return client::PublicFailure(Code::kInvalidArgument, fmt::format("{} cannot be parsed: {}", path, error.what()),
+                                 "correct it, or unset HADOOP_CONF_DIR");
   }
   return properties;
 }

@@ -5,6 +5,8 @@
 
 #include <chrono>
 
+#include "picket/status.h"
+
 namespace picket::cli {
 
 void InstallSignalHandlers();
@@ -13,6 +15,9 @@ void InstallSignalHandlers();
 bool Interrupted();
 // 130 after SIGINT, 128 + signal after another one.
 int InterruptedExitCode();
+inline client::Error InterruptedError(const char* next_step = "") {
+  return {.code = "INTERRUPTED", .message = "stopped by a signal", .next_step = next_step};
+}
 
 // While one lives, its owner promises to look at Interrupted() soon and to tidy up. A patient one is for what
 // would leave processes behind: it lets no number of signals end this process before it has tidied up.

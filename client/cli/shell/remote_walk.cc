@@ -7,16 +7,17 @@
 
 namespace picket::cli {
 
+std::vector<client::FileStatus> MatchesOf(Context& context, client::Client& client, const std::string& argument) {
+  auto found = Expand(client, argument, context.options.globbing());
+  if (!found) context.Fail(argument, found.error());
+  return std::move(found).value_or(std::vector<client::FileStatus>());
+}
+
 void ForEachNamed(Context& context, client::Client& client, const std::vector<std::string>& arguments, bool recursive,
                   const std::function<client::Result<Json>(const client::FileStatus&)>& visit) {
   Json entries = Json::array();
   for (const std::string& argument : arguments) {
-    auto found = Expand(client, argument, context.options.globbing());
-    if (!found) {
-      context.Fail(argument, found.error());
-      continue;
-    }
-    std::vector<client::FileStatus> waiting = std::move(*found);
+    std::vector<client::FileStatus> waiting = MatchesOf(context, client, argument);
     std::ranges::reverse(waiting);
     while (!waiting.empty()) {
       const client::FileStatus entry = std::move(waiting.back());

@@ -11,6 +11,9 @@
 
 namespace picket::cli {
 
+// What an argument names or matches. A failure is reported, and gives nothing.
+std::vector<client::FileStatus> MatchesOf(Context& context, client::Client& client, const std::string& argument);
+
 // Runs `visit` on what each argument names and, with `recursive`, on everything below; a directory before what is in
 // it. Failures are reported, and the walk goes on. What it returns, unless null, is printed with --json:
 // {"entries":[…]}.

@@ -8,6 +8,7 @@
 #include <cctype>
 #include <set>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/hadoop_site.h"
 #include "common/base/ascii.h"
@@ -118,14 +119,13 @@ client::Result<> CheckOwnGateway(client::Client& client, const Uri& uri) {
       if (IsSameAddress(SplitAuthority(address, http ? "9870" : "8020"), own)) return {};
     }
   }
-  return std::unexpected(client::Error{
-      .kind = client::ErrorKind::kInvalidArgument,
-      .code = "INVALID_ARGUMENT",
-      .message = fmt::format("a path of the cluster at {} is expected, not a {}: URI that names none of its running "
-                             "gateways",
-                             client.master(), uri.scheme),
-      .next_step = "picket gateway ls lists them, $HADOOP_CONF_DIR/hdfs-site.xml defines nameservices, and --master "
-                   "chooses another cluster"});
+  return client::PublicFailure(
+      Code::kInvalidArgument,
+      fmt::format("a path of the cluster at {} is expected, not a {}: URI that names none of its running "
+                  "gateways",
+                  client.master(), uri.scheme),
+      "picket gateway ls lists them, $HADOOP_CONF_DIR/hdfs-site.xml defines nameservices, and --master "
+      "chooses another cluster");
 }
 
 namespace {
@@ -147,12 +147,10 @@ client::Result<bool> AreSameCluster(client::Client& one, client::Client& other) 
 client::Result<> CheckSameMaster(client::Client& client, const std::string& authority, client::Options options) {
   if (authority == client.master()) return {};
   const auto refusal = [&](std::string_view why) {
-    return std::unexpected(client::Error{
-        .kind = client::ErrorKind::kInvalidArgument,
-        .code = "INVALID_ARGUMENT",
-        .message = fmt::format("the URI does not name the configured master, {}: {}", client.master(), why),
-        .next_step =
-            fmt::format("a command works on one cluster; choose it with --master {}", ShellQuoted(authority))});
+    return client::PublicFailure(
+        Code::kInvalidArgument,
+        fmt::format("the URI does not name the configured master, {}: {}", client.master(), why),
+        fmt::format("a command works on one cluster; choose it with --master {}", ShellQuoted(authority)));
   };
   options.master = authority;
   const auto named = client::Client::Connect(options);

@@ -1,7 +1,7 @@
 #include "client/cli/engine/copy/remote_source.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
-#include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/remote_walk.h"
 #include "client/cli/shell/write_options.h"
 #include "client/cli/transfer/cat_file.h"
 
@@ -41,12 +41,7 @@ int ShowFiles(Context& context, const std::vector<std::string>& args,
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   for (const std::string& argument : paths) {
-    const auto found = Expand(*client, argument, context.options.globbing());
-    if (!found) {
-      context.Fail(argument, found.error());
-      continue;
-    }
-    for (const client::FileStatus& file : *found) show(context, *client, file.path);
+    for (const client::FileStatus& file : MatchesOf(context, *client, argument)) show(context, *client, file.path);
   }
   return context.Finish();
 }

@@ -1,30 +1,20 @@
 #include <fmt/format.h>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/engine/tree/file_checksum.h"
 #include "client/cli/output/file_kind.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
-#include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/remote_walk.h"
 
 namespace picket::cli {
 namespace {
 
 using client::Client;
-using client::Error;
-using client::ErrorKind;
 using client::FileStatus;
 using client::Result;
 
 constexpr int kBlockBytes = 64 << 10;
-
-std::unexpected<Error> Refused(ErrorKind kind, std::string code, std::string message, std::string next_step) {
-  Error error;
-  error.kind = kind;
-  error.code = std::move(code);
-  error.message = std::move(message);
-  error.next_step = std::move(next_step);
-  return std::unexpected(std::move(error));
-}
 
 // A chunk's digest is the CRC32C of the CRC32Cs of its blocks; ours is the CRC32C of the digests of all
 // chunks, each as 4 bytes, little-endian. Equal content gives equal sums only at equal chunk sizes, so the
@@ -35,20 +25,20 @@ std::string AlgorithmName(uint64_t chunk_size) {
 
 Result<uint32_t> Checksum(Client& client, const FileStatus& file) {
   if (file.type == client::FileType::kDirectory) {
-    return Refused(ErrorKind::kIsDirectory, "IS_DIRECTORY", "a directory has no checksum", "name files");
+    return client::PublicFailure(Code::kIsDirectory, "a directory has no checksum", "name files");
   }
   if (IsSpecial(file.special)) {
-    return Refused(ErrorKind::kUnsupported, "UNSUPPORTED", fmt::format("{} has no checksum", NamesOf(file).phrase),
-                   "name regular files");
+    return client::PublicFailure(Code::kUnsupported, fmt::format("{} has no checksum", NamesOf(file).phrase),
+                                 "name regular files");
   }
   if (file.open) {
-    return Refused(ErrorKind::kConflict, "CONFLICT", "the file is being written", "try again when it is closed");
+    return client::PublicFailure(Code::kConflict, "the file is being written", "try again when it is closed");
   }
   const auto chunks = client.Chunks(file.path);
   if (!chunks) return std::unexpected(chunks.error());
   for (const client::ChunkInfo& chunk : *chunks) {
     if (!chunk.sealed) {
-      return Refused(ErrorKind::kConflict, "CONFLICT", "the file is being written", "try again when it is closed");
+      return client::PublicFailure(Code::kConflict, "the file is being written", "try again when it is closed");
     }
   }
   return ChecksumOfChunks(client, file, *chunks);
@@ -67,12 +57,7 @@ int RunChecksum(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   Json entries = Json::array();
   for (const std::string& argument : paths) {
-    const auto found = Expand(*client, argument, context.options.globbing());
-    if (!found) {
-      context.Fail(argument, found.error());
-      continue;
-    }
-    for (const FileStatus& file : *found) {
+    for (const FileStatus& file : MatchesOf(context, *client, argument)) {
       const auto sum = Checksum(*client, file);
       if (!sum) {
         context.Fail(file.path, sum.error());

@@ -9,6 +9,7 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/remote_walk.h"
 #include "client/cli/shell/write_options.h"
 #include "client/cli/transfer/cat_file.h"
 
@@ -28,12 +29,7 @@ struct GetOptions {
 std::vector<client::FileStatus> ExpandAll(Context& context, Client& client, const std::vector<std::string>& arguments) {
   std::vector<client::FileStatus> sources;
   for (const std::string& argument : arguments) {
-    auto found = Expand(client, argument, context.options.globbing());
-    if (!found) {
-      context.Fail(argument, found.error());
-      continue;
-    }
-    std::ranges::move(*found, std::back_inserter(sources));
+    std::ranges::move(MatchesOf(context, client, argument), std::back_inserter(sources));
   }
   return sources;
 }

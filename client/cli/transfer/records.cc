@@ -8,6 +8,7 @@
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/remote_walk.h"
 #include "common/base/hex.h"
 #include "common/base/utf8.h"
 
@@ -94,9 +95,7 @@ client::Result<> AppendFrom(Context& context, LocalSource& source, client::Recor
   std::vector<char> piece(kReadBytes);
   while (true) {
     if (source.wait_fd() >= 0) WaitReadable(source.wait_fd(), std::chrono::milliseconds(-1));
-    if (Interrupted()) {
-      return std::unexpected(client::Error{.code = "INTERRUPTED", .message = "stopped by a signal"});
-    }
+    if (Interrupted()) return std::unexpected(InterruptedError());
     const auto n = source.Read(piece.data(), piece.size());
     if (!n) return std::unexpected(n.error());
     if (*n == 0) break;
@@ -233,12 +232,7 @@ int RunRecords(Context& context, const std::vector<std::string>& args) {
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   for (const std::string& word : words) {
-    const auto found = Expand(*client, word, context.options.globbing());
-    if (!found) {
-      context.Fail(word, found.error());
-      continue;
-    }
-    for (const client::FileStatus& file : *found) Cat(context, *client, flags, file.path);
+    for (const client::FileStatus& file : MatchesOf(context, *client, word)) Cat(context, *client, flags, file.path);
   }
   return context.Finish();
 }

@@ -49,10 +49,7 @@ client::Result<client::FileStatus> WriteFrom(Context& context, client::Client& c
   while (done) {
     if (source.wait_fd() >= 0) WaitReadable(source.wait_fd(), std::chrono::milliseconds(-1));
     if (Interrupted()) {
-      client::Error error;
-      error.code = "INTERRUPTED";
-      error.message = "stopped by a signal";
-      done = std::unexpected(std::move(error));
+      done = std::unexpected(InterruptedError());
       break;
     }
     const auto n = source.Read(block.data(), block.size());

@@ -1,5 +1,6 @@
 #include "client/cli/engine/copy/destination.h"
 
+#include "client/blocking/error_map.h"
 #include "client/cli/engine/copy/local_file.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/remote_path.h"
@@ -7,26 +8,16 @@
 namespace picket::cli {
 namespace {
 
-using client::Error;
 using client::ErrorKind;
 using client::Result;
 
-std::unexpected<Error> Refused(ErrorKind kind, std::string code, std::string message, std::string next_step) {
-  Error error;
-  error.kind = kind;
-  error.code = std::move(code);
-  error.message = std::move(message);
-  error.next_step = std::move(next_step);
-  return std::unexpected(std::move(error));
-}
-
 Result<Destination> Judge(Destination destination, bool needs_directory, std::string next_step) {
   if (needs_directory && !destination.exists) {
-    return Refused(ErrorKind::kNotFound, "NOT_FOUND", "no such directory", std::move(next_step));
+    return client::PublicFailure(Code::kNotFound, "no such directory", std::move(next_step));
   }
   if (needs_directory && !destination.is_directory) {
-    return Refused(ErrorKind::kNotDirectory, "NOT_DIRECTORY", "the destination is a file, not a directory",
-                   "give a directory, or one source");
+    return client::PublicFailure(Code::kNotDirectory, "the destination is a file, not a directory",
+                                 "give a directory, or one source");
   }
   return destination;
 }
@@ -60,8 +51,8 @@ Result<Destination> LocalDestination(std::string_view argument, size_t sources) 
     destination.exists = true;
     destination.is_directory = status->type == LocalStatus::Type::kDirectory;
     if (status->type == LocalStatus::Type::kSpecial) {
-      return Refused(ErrorKind::kInvalidArgument, "INVALID_ARGUMENT",
-                     std::string("the destination is ") + status->type_name, "picket cat writes to standard output");
+      return client::PublicFailure(Code::kInvalidArgument, std::string("the destination is ") + status->type_name,
+                                   "picket cat writes to standard output");
     }
   } else if (status.error().kind != ErrorKind::kNotFound) {
     return std::unexpected(status.error());

@@ -16,10 +16,6 @@ using client::Result;
 
 constexpr size_t kBlockBytes = 4 << 20;
 
-Error InterruptedError() {
-  return {.code = "INTERRUPTED", .message = "stopped by a signal", .next_step = "nothing was left behind"};
-}
-
 struct LocalOutput {
   int fd;
   bool sparse;
@@ -38,7 +34,7 @@ Result<uint64_t> CopyRanges(Reader& reader, LocalOutput output, Progress& progre
   for (const ByteRange& range : ranges) {
     holes -= range.end - range.begin;
     for (uint64_t at = range.begin; at < range.end;) {
-      if (Interrupted()) return std::unexpected(InterruptedError());
+      if (Interrupted()) return std::unexpected(InterruptedError("nothing was left behind"));
       const auto n = reader.ReadAt(at, block.data(), std::min(progress.Piece(block.size()), range.end - at));
       if (!n) return std::unexpected(n.error());
       if (*n == 0) break;  // Download compares the lengths
@@ -55,7 +51,7 @@ Result<uint64_t> CopyRanges(Reader& reader, LocalOutput output, Progress& progre
 // A local file can be written in any order, so the pieces may come from several chunks in turn.
 Result<uint64_t> CopyPieces(Reader& reader, LocalOutput output, Progress& progress, uint32_t chunks) {
   for (uint64_t copied = 0;;) {
-    if (Interrupted()) return std::unexpected(InterruptedError());
+    if (Interrupted()) return std::unexpected(InterruptedError("nothing was left behind"));
     const auto piece = static_cast<client::BlockingReader&>(reader).NextStriped(chunks);
     if (!piece) return std::unexpected(piece.error());
     if (piece->bytes.empty()) return copied;

@@ -12,6 +12,7 @@
 #include <tuple>
 #include <utility>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/engine/copy/accounts.h"
 #include "client/cli/engine/copy/file_time.h"
 #include "client/cli/engine/copy/local_acl.h"
@@ -129,10 +130,7 @@ client::Result<std::unique_ptr<AttributeTarget>> LocalSpecialTarget(const std::s
 client::Result<> CheckNotSpecial(const std::string& path) {
   const auto old = StatLocal(path, /*follow_symlink=*/false);
   if (!old || old->type != LocalStatus::Type::kSpecial) return {};
-  return std::unexpected(client::Error{.kind = client::ErrorKind::kConflict,
-                                       .code = "CONFLICT",
-                                       .message = fmt::format("{} is {}", path, old->type_name),
-                                       .next_step = "move it away"});
+  return client::PublicFailure(Code::kConflict, fmt::format("{} is {}", path, old->type_name), "move it away");
 }
 
 client::Result<PendingFile> BeginLocalCopy(const std::string& path, uint32_t new_mode, bool replace_special) {

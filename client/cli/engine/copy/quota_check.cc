@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/remote_path.h"
 #include "common/obs/units.h"
@@ -50,15 +51,14 @@ bool FitsQuota(const client::Quota& quota, ReplicaBytes more) {
 }
 
 std::unexpected<client::Error> QuotaExceeded(const client::Quota& quota, ReplicaBytes more) {
-  return std::unexpected(client::Error{
-      .kind = client::ErrorKind::kNoSpace,
-      .code = "QUOTA_EXCEEDED",
-      .message = fmt::format("the quota of '{}' does not allow it: {} of {} are in use and this needs {}, all replicas "
-                             "counted; nothing was written",
-                             quota.path, FormatSizeRounded(quota.bytes), FormatSizeRounded(quota.max_bytes.value_or(0)),
-                             FormatSizeRounded(static_cast<uint64_t>(std::min<ReplicaBytes>(more, UINT64_MAX)))),
-      .next_step = fmt::format("delete files{} there, or have the quota raised: picket quota set {}",
-                               quota.in_snapshots.bytes > 0 ? " or snapshots" : "", ShellQuoted(quota.path))});
+  return client::PublicFailure(
+      Code::kQuotaExceeded,
+      fmt::format("the quota of '{}' does not allow it: {} of {} are in use and this needs {}, all replicas "
+                  "counted; nothing was written",
+                  quota.path, FormatSizeRounded(quota.bytes), FormatSizeRounded(quota.max_bytes.value_or(0)),
+                  FormatSizeRounded(static_cast<uint64_t>(std::min<ReplicaBytes>(more, UINT64_MAX)))),
+      fmt::format("delete files{} there, or have the quota raised: picket quota set {}",
+                  quota.in_snapshots.bytes > 0 ? " or snapshots" : "", ShellQuoted(quota.path)));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/engine/copy/directory_steps.h"
 #include "client/cli/shell/remote_path.h"
 #include "common/base/error.h"
@@ -83,10 +84,8 @@ std::vector<client::Result<bool>> MakeRemoteDirectories(client::Client& client, 
 client::Result<> MakeRemoteLink(client::Client& client, const client::CreateOptions& create, bool keep_time,
                                 const PlannedItem& item) {
   if (create.conditions.if_revision || create.conditions.if_version) {
-    return std::unexpected(client::Error{.kind = client::ErrorKind::kInvalidArgument,
-                                         .code = "INVALID_ARGUMENT",
-                                         .message = "a link cannot be created under a condition on the revision",
-                                         .next_step = "use -f instead"});
+    return client::PublicFailure(Code::kInvalidArgument, "a link cannot be created under a condition on the revision",
+                                 "use -f instead");
   }
   const bool overwrite = create.overwrite && !create.conditions.if_absent;
   const client::NodeOptions node{

@@ -44,10 +44,7 @@ client::Result<uint64_t> SalvageReport::CopyTo(int fd, client::Client& client, c
   PICKET_TRY(SetLocalLength(fd, 0));
   auto length = Copy(client, file, [fd](uint64_t offset, std::string_view bytes) -> client::Result<> {
     if (!Interrupted()) return WriteLocalSparseAt(fd, offset, bytes);
-    return std::unexpected(client::Error{.kind = client::ErrorKind::kInternal,
-                                         .code = "INTERRUPTED",
-                                         .message = "stopped by a signal",
-                                         .next_step = "nothing was left behind"});
+    return std::unexpected(InterruptedError("nothing was left behind"));
   });
   if (!length) return length;
   PICKET_TRY(SetLocalLength(fd, *length));

@@ -20,13 +20,6 @@ constexpr auto kSilence = std::chrono::milliseconds(100);
 constexpr size_t kHead = 1 << 20;  // a file that ends within it is written in one call
 constexpr auto kForever = std::chrono::milliseconds(-1);
 
-Error InterruptedError() {
-  Error error;
-  error.code = "INTERRUPTED";
-  error.message = "stopped by a signal";
-  return error;
-}
-
 // Ready to read, or interrupted.
 Result<> AwaitInput(const ByteSource& source, Writer& writer, bool sync, uint64_t* flushed_bytes) {
   if (source.wait_fd < 0) return {};

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "client/blocking/error_map.h"
 #include "common/base/block.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
@@ -54,8 +55,7 @@ client::Result<uint32_t> PaddedDigest(client::Reader& reader, const client::Chun
   if (tail == 0) return WithZeros(chunk.digest, length - chunk.length);
   const uint64_t begin = chunk.length - tail;
   std::string block(std::min(kBlockSize, length - begin), '\0');
-  const auto read = reader.ReadAt((chunk.index * reader.status().chunk_size) + begin, block.data(), tail);
-  if (!read) return std::unexpected(read.error());
+  PICKET_TRY(reader.ReadAt((chunk.index * reader.status().chunk_size) + begin, block.data(), tail));
   // CRCs are linear, so the last block's CRC can be exchanged without knowing the earlier ones.
   const uint32_t digest = chunk.digest ^ WithCrc(0, Crc32c(block.data(), tail)) ^ WithCrc(0, Crc32c(block));
   return WithZeros(digest, length - begin - block.size());
@@ -96,10 +96,7 @@ client::Result<uint32_t> ChecksumOfChunks(client::Client& client, const client::
   if (now.inode == file.inode && now.generation == file.generation && now.length == file.length) {
     return ChecksumWithHoles(*reader, chunks);
   }
-  return std::unexpected(client::Error{.kind = client::ErrorKind::kConflict,
-                                       .code = "CONFLICT",
-                                       .message = "the file was changed while its checksum was computed",
-                                       .next_step = "try again"});
+  return client::PublicFailure(Code::kConflict, "the file was changed while its checksum was computed", "try again");
 }
 
 }  // namespace picket::cli

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/engine/copy/local_file.h"
 #include "client/cli/engine/copy/plan.h"
 #include "client/cli/shell/remote_path.h"
@@ -27,10 +28,7 @@ int OpenSubdirectory(int parent, const std::string& name) {
 }
 
 client::Result<> NotDeleted(const std::string& reason, std::string next_step) {
-  return std::unexpected(client::Error{.kind = client::ErrorKind::kConflict,
-                                       .code = "CONFLICT",
-                                       .message = "not deleted, because " + reason,
-                                       .next_step = std::move(next_step)});
+  return client::PublicFailure(Code::kConflict, "not deleted, because " + reason, std::move(next_step));
 }
 
 client::Result<> MountPointNotDeleted(const std::string& path) {

@@ -9,6 +9,7 @@
 #include <tuple>
 #include <utility>
 
+#include "client/blocking/error_map.h"
 #include "client/cli/engine/copy/local_source.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/interrupt.h"
@@ -80,10 +81,8 @@ client::Result<client::FileStatus> AwaitClosed(client::Client& client, const std
     PICKET_ASSIGN(state, client.ShowLease(path));
     if (!state.open || (!state.lease.recovering && state.lease.generation != generation)) return state.status;
     if (poll < kMaxPolls && WaitFor(kPoll)) continue;
-    return std::unexpected(client::Error{.kind = client::ErrorKind::kUnavailable,
-                                         .code = "WAITING_FOR",
-                                         .message = "its recovery has not ended yet: " + state.lease.waiting_for,
-                                         .next_step = "see its progress with 'picket lease show'"});
+    return client::PublicFailure(Code::kWaitingFor, "its recovery has not ended yet: " + state.lease.waiting_for,
+                                 "see its progress with 'picket lease show'");
   }
 }
 

@@ -41,7 +41,7 @@ client::Result<> WriteRanges(Progress& progress, const SparseSource& source, cli
   for (const ByteRange& range : source.data) {
     progress.AddDone(range.begin - done);
     for (done = range.begin; done < range.end;) {
-      if (Interrupted()) return std::unexpected(client::Error{.code = "INTERRUPTED", .message = "stopped by a signal"});
+      if (Interrupted()) return std::unexpected(InterruptedError());
       PICKET_ASSIGN(n, source.read(done, block.data(), std::min<uint64_t>(block.size(), range.end - done)));
       if (n == 0) {
         return std::unexpected(client::Error{.kind = client::ErrorKind::kConflict,

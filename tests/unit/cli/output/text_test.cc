@@ -81,12 +81,5 @@ TEST(Words, ModesTokensDurations) {
   EXPECT_EQ(HexId(0x1234), "0000000000001234");
 }
 
-TEST(EditDistance, CountsSlips) {
-  EXPECT_EQ(EditDistance("ls", "ls"), 0);
-  EXPECT_EQ(EditDistance("sl", "ls"), 1);  // swapped
-  EXPECT_EQ(EditDistance("mkdri", "mkdir"), 1);
-  EXPECT_EQ(EditDistance("", "put"), 3);
-}
-
 }  // namespace
 }  // namespace picket::cli
