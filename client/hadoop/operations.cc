@@ -1,7 +1,5 @@
 #include "client/hadoop/operations.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <bit>
 

@@ -1,7 +1,6 @@
 // picket gateway: lists the running gateways and generates the configuration of their Hadoop clients.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>

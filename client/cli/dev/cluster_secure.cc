@@ -1,5 +1,4 @@
 // The part of a local Cluster that gives its superuser, its servers and its etcd their credentials.
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,7 +1,5 @@
 #include "client/cli/dev/server_config.h"
 
-#include <fmt/format.h>
-
 #include <toml++/toml.h>
 
 #include <sstream>

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <optional>
 
 #include "client/cli/hdfs/environment.h"
 #include "client/cli/output/text.h"

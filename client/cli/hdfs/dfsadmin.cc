@@ -1,7 +1,6 @@
 // The commands of `hdfs dfsadmin` that scripts use, with the output that they look for.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <chrono>
 #include <map>
 

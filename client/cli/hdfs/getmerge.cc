@@ -1,5 +1,4 @@
 #include <filesystem>
-#include <optional>
 
 #include "client/cli/engine/copy/copy_rules.h"
 #include "client/cli/engine/copy/destination.h"

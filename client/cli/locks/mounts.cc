@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <optional>
-
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
 #include "common/base/number.h"

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "client/blocking/error_map.h"
 #include "client/cli/mirror/carried_locks.h"
 #include "client/cli/mirror/destination.h"
