@@ -177,10 +177,9 @@ Task<Result<std::string>> FinishMove(Env* env, MasterMove move, GroupOptions opt
   StoppedMaster* const m = opened.get();
   if (m->options.etcd_managed) PICKET_CO_TRY(co_await SetEtcdPeerUrl(m, move));
   if (m->group && move.from != move.to) PICKET_CO_TRY(co_await LeaveForwardingRow(m, move));
-  const auto untold = co_await AnnounceMove(m, move);
-  if (!untold) co_return untold;
+  PICKET_CO_ASSIGN(untold, co_await AnnounceMove(m, move));
   co_return fmt::format("{} has moved: put {} into its configuration, and start the master{}", move.dir,
-                        move.to.ToString(), *untold);
+                        move.to.ToString(), untold);
 }
 
 }  // namespace picket

@@ -44,8 +44,7 @@ Status CheckEnteringOnWay(const Namespace& names, const proto::Caller& caller, c
 
 // IDs are easy to guess, and answers contain names. So the caller must be able to find the path by listing (I268).
 Result<Path> PresentPath(const Namespace& names, const proto::Caller* caller, const InodePath& given) {
-  PICKET_ASSIGN(found, names.PathOf(InodeId(given.inode)));
-  const std::optional<Path>& path = found;
+  PICKET_ASSIGN(path, names.PathOf(InodeId(given.inode)));
   if (!path || path->IsWithin(Path().Child(kTrashName))) {
     return Fail(Code::kNotFound, fmt::format("no file or directory has the ID {}", given.inode));
   }
@@ -186,9 +185,8 @@ Result<std::vector<Resolved>> Namespace::ResolveAll(const proto::Caller* caller,
 Result<Path> Namespace::SurvivingPart(std::string_view path) const {
   for (size_t end = 0, names = 0, limit = kMaxPathDepth;; limit *= 2) {
     for (; names < limit && end != std::string_view::npos; ++names) end = path.find('/', end + 1);
-    auto prefix = Path::ParseUnlimited(path.substr(0, end));
-    if (!prefix) return prefix;
-    PICKET_ASSIGN(at, Resolve(nullptr, kRootInode, std::move(*prefix), Purpose::kId));
+    PICKET_ASSIGN(prefix, Path::ParseUnlimited(path.substr(0, end)));
+    PICKET_ASSIGN(at, Resolve(nullptr, kRootInode, std::move(prefix), Purpose::kId));
     if (at.depth < limit) return at.path.Prefix(at.blocked ? at.depth : at.depth + 1);
   }
 }

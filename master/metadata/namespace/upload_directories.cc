@@ -31,13 +31,12 @@ Task<Result<std::vector<Entry>>> ListWithoutUploads(const Namespace* names, Entr
   constexpr size_t kFurtherPage = 1024;  // large enough for ListInSteps to yield
   std::vector<Entry> entries;
   for (size_t size = limit; entries.size() < limit; size = kFurtherPage) {
-    auto page = co_await names->ListInSteps(directory, start_after, size, caller);
-    if (!page) co_return page;
-    if (!page->empty()) start_after = page->back().inode.name();
-    for (Entry& entry : *page) {
+    PICKET_CO_ASSIGN(page, co_await names->ListInSteps(directory, start_after, size, caller));
+    if (!page.empty()) start_after = page.back().inode.name();
+    for (Entry& entry : page) {
       if (entries.size() < limit && !IsUploadDirectory(entry)) entries.push_back(std::move(entry));
     }
-    if (page->size() < size) break;
+    if (page.size() < size) break;
   }
   co_return entries;
 }

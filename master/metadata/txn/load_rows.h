@@ -34,9 +34,8 @@ Result<bool> LoadRows(MetaStore& store, std::string_view table, std::string_view
 template <class Table>
 Task<Status> LoadInSteps(Env* env, Table* table) {
   for (std::string after;;) {
-    const Result<bool> more = table->LoadPage(&after);
-    if (!more) co_return Fail(more.error());
-    if (!*more) co_return Status();
+    PICKET_CO_ASSIGN(more, table->LoadPage(&after));
+    if (!more) co_return Status();
     co_await env->Sleep(0ns);
   }
 }

@@ -89,8 +89,7 @@ Task<Result<bool>> ChunkAdopter::Adopt(ChunkId chunk, const Actor* actor, proto:
 }
 
 Result<bool> ChunkAdopter::AdoptNow(ChunkId chunk, const Actor* actor, proto::AdoptResponse* response) {
-  PICKET_ASSIGN(found, t_.chunks.Get(chunk));
-  const std::optional<record::Chunk>& stored = found;
+  PICKET_ASSIGN(stored, t_.chunks.Get(chunk));
   const record::Chunk* record = stored ? &*stored : nullptr;
   const std::vector<Replica> ahead = AheadOf(chunk, record);
   if (ahead.empty()) return false;
@@ -120,19 +119,18 @@ Result<bool> ChunkAdopter::AdoptNow(ChunkId chunk, const Actor* actor, proto::Ad
 
 Result<bool> ChunkAdopter::EndBefore(const ChunkRow& deleted, const ChunkRow& previous, const Actor* actor) {
   PICKET_ASSIGN(references, t_.chunks.References(deleted.id));
-  auto file = t_.names.Get(InodeId(deleted.record.inode()));
-  if (!file) return Fail(file.error());
-  const auto is_newer = [&file](const Replica& replica) { return replica.generation.value > file->inode.generation(); };
+  PICKET_ASSIGN(file, t_.names.Get(InodeId(deleted.record.inode())));
+  const auto is_newer = [&file](const Replica& replica) { return replica.generation.value > file.inode.generation(); };
   // A shared or coded chunk is also deleted when it is written to.
-  if (references != 0 || !previous.record.sealed() || t_.sessions.Find(file->id) ||
+  if (references != 0 || !previous.record.sealed() || t_.sessions.Find(file.id) ||
       std::ranges::none_of(t_.locations.Of(previous.id), is_newer) || PICKET_MUTANT(adopt_ends_cut_file)) {
     return false;
   }
   if (actor == nullptr) return true;
   PICKET_TRY(t_.store.CheckWritable());
   return actor->Apply([&](Batch* batch) -> Result<bool> {
-    PICKET_TRY(CutAfter(batch, previous.record, &*file));
-    t_.names.PutInode(batch, &*file);
+    PICKET_TRY(CutAfter(batch, previous.record, &file));
+    t_.names.PutInode(batch, &file);
     return true;
   });
 }

@@ -96,8 +96,7 @@ Result<ChunkRow> FragmentAdopter::Plan(const proto::CodedChunk& of) const {
   PICKET_TRY(t_.serving.Check());
   PICKET_TRY(t_.store.CheckWritable());
   const ChunkId id(of.chunk());
-  PICKET_ASSIGN(found, t_.chunks.Get(id));
-  const std::optional<record::Chunk>& record = found;
+  PICKET_ASSIGN(record, t_.chunks.Get(id));
   PICKET_ASSIGN(planned,
                 PlanCodingAdoption(record ? &*record : nullptr, of, t_.locations.Of(id), t_.store.epoch().number));
   for (const proto::Coding::Fragment& fragment : of.coding().fragments()) {
@@ -215,8 +214,7 @@ Status FragmentAdopter::CheckMayDiscard(const Result<proto::CodedChunk>& header)
   if (PICKET_MUTANT(discard_last_fragments)) return {};
   if (!header) return header.error().code == Code::kCorrupt ? Status() : Fail(header.error());
   const ChunkId id(header->chunk());
-  PICKET_ASSIGN(found, t_.chunks.Get(id));
-  const std::optional<record::Chunk>& record = found;
+  PICKET_ASSIGN(record, t_.chunks.Get(id));
   if (!record || record->inode() == 0) return {};
   if (t_.view.RedundancyOf(id, *record).CanBeRead(&Redundancy::confirmed)) return {};
   const std::string_view remedy = Plan(*header) ? "run 'picket admin adopt', or" : "it cannot be adopted either, so";

@@ -62,8 +62,7 @@ record::Chunk LeftoverAdopter::GarbageFor(ChunkId chunk) const {
 Task<Status> LeftoverAdopter::ReleaseNeedless(Work* work) {
   for (auto next = work->recordless.begin(); next != work->recordless.end(); co_await env_.Sleep(0ns)) {
     const auto& [id, chunk] = *next;
-    PICKET_CO_ASSIGN(found, in_.chunks.Get(id));
-    const std::optional<record::Chunk>& stored = found;
+    PICKET_CO_ASSIGN(stored, in_.chunks.Get(id));
     record::Chunk needless;
     if (stored && chunk.coded &&
         (stored->inode() == 0 || (stored->current() >= chunk.coded->version() &&
@@ -95,9 +94,8 @@ Task<Status> LeftoverAdopter::RestoreFromCopies(Work* work) {
     co_await env_.Sleep(0ns);
     const RecordlessChunk& chunk = work->recordless.at(id);
     const Result<proto::CodedChunk> header = chunk.coded.value_or(proto::CodedChunk());
-    PICKET_CO_ASSIGN(found,
+    PICKET_CO_ASSIGN(match,
                      chunk.coded ? in_.copies.Find(chunk.fragments.front(), &header) : in_.copies.Find(id, nullptr));
-    std::optional<CopyAdopter::Match>& match = found;
     if (!match) continue;
     const ChunkRow missing = match->missing.front();
     const auto action = co_await in_.copies.Restore(std::move(*match), {}, work->actor);

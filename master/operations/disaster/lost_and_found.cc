@@ -82,20 +82,19 @@ Result<Entry> LostAndFound::Directory(const Actor* actor) {
 
 Result<Entry> LostAndFound::NewFile(const Actor* actor, std::string name, uint64_t chunk_size) {
   PICKET_TRY(t_.store.CheckWritable());
-  auto directory = Directory(actor);
-  if (!directory) return directory;
+  PICKET_ASSIGN(directory, Directory(actor));
   for (;; name += "+") {
-    PICKET_ASSIGN(taken, t_.names.Lookup(directory->id, name));
+    PICKET_ASSIGN(taken, t_.names.Lookup(directory.id, name));
     if (!taken) break;
   }
   return actor->Apply([&](Batch* batch) -> Result<Entry> {
-    const Namespace::Ownership as{.owner = directory->inode.owner(), .group = directory->inode.group(), .mode = 0600};
+    const Namespace::Ownership as{.owner = directory.inode.owner(), .group = directory.inode.group(), .mode = 0600};
     Entry file = t_.names.NewInode(batch, kFileInode, as);
     file.inode.set_replication(t_.replication);
     file.inode.set_chunk_size(chunk_size);
-    t_.names.Link(batch, directory->id, name, &file);
-    t_.names.Touch(batch, &*directory);
-    const std::vector<std::string> parents = {directory->inode.name()};
+    t_.names.Link(batch, directory.id, name, &file);
+    t_.names.Touch(batch, &directory);
+    const std::vector<std::string> parents = {directory.inode.name()};
     NoteEventIn(batch, EventKind::kCreate, file, parents);
     return file;
   });

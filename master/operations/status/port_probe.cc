@@ -26,8 +26,7 @@ void PortProbe::Advance(const std::map<std::string, Target>& targets) {
 Task<Status> PortProbe::Greet(Endpoint address, Nanos timeout) {
   Channel channel(env_, std::move(address));
   const proto::HelloRequest request;
-  const auto hello = co_await channel.Call<proto::HelloResponse>(proto::HELLO, request, timeout);
-  if (!hello) co_return Fail(hello.error());
+  PICKET_CO_TRY(co_await channel.Call<proto::HelloResponse>(proto::HELLO, request, timeout));
   co_return Status();
 }
 

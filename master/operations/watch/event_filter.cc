@@ -60,8 +60,7 @@ Result<bool> EventFilter::MaySee(InodeId parent, std::string_view path) {
 
 // `directory` is the path that `parent` had at the event.
 Result<bool> EventFilter::MayUse(InodeId parent, std::string_view directory, uint32_t rights) {
-  PICKET_ASSIGN(found, names_.PathOf(parent));
-  const std::optional<Path>& now = found;
+  PICKET_ASSIGN(now, names_.PathOf(parent));
   if (!now) return false;
   PICKET_ASSIGN(entry, names_.Get(parent));
   const proto::Caller& caller = request_.caller();
@@ -80,19 +79,17 @@ Result<proto::WatchEvent*> EventFilter::Deliver(const NamespaceEvent& event, std
   const bool covers_to = rename && Covers(event.detail, event.kind);
   if (!covers_path && !covers_to) return nullptr;
   if (!rename && BelongsToUpload(event.inode, event.parent, path)) return nullptr;
-  const Result<bool> sees_path = MaySee(event.parent, path);
-  if (!sees_path) return Fail(sees_path.error());
-  const Result<bool> sees_to = rename ? MaySee(event.to_parent, event.detail) : Result<bool>(false);
-  if (!sees_to) return Fail(sees_to.error());
-  if (!(covers_path && *sees_path) && !(covers_to && *sees_to)) return nullptr;
+  PICKET_ASSIGN(sees_path, MaySee(event.parent, path));
+  PICKET_ASSIGN(sees_to, rename ? MaySee(event.to_parent, event.detail) : Result<bool>(false));
+  if (!(covers_path && sees_path) && !(covers_to && sees_to)) return nullptr;
 
   WireEvent* out = response->add_events();
   out->set_kind(static_cast<WireEvent::Kind>(event.kind));
   out->set_flags(event.flags & ~kEventPruned);
-  out->set_path(std::string(*sees_path ? path : event.detail));
-  if (!*sees_path) {
+  out->set_path(std::string(sees_path ? path : event.detail));
+  if (!sees_path) {
     out->set_kind(WireEvent::CREATE);
-  } else if (*sees_to) {
+  } else if (sees_to) {
     out->set_to(std::string(event.detail));
   } else if (rename) {
     out->set_kind(WireEvent::DELETE);

@@ -159,8 +159,7 @@ Result<std::shared_ptr<NameLeases::Holder>> NameLeaseService::HolderOf(const Rpc
 Task<Result<RpcReply>> NameLeaseService::Poll(RpcRequest raw) {
   const Mono arrived = env_.Now();
   const auto& request = raw.As<proto::NameLeaseRequest>();
-  PICKET_CO_ASSIGN(found, HolderOf(raw));
-  const std::shared_ptr<Holder>& holder = found;
+  PICKET_CO_ASSIGN(holder, HolderOf(raw));
   if (request.wish() == proto::NameLeaseRequest::LOCATE) {
     PICKET_CO_ASSIGN(place, LocateDirectory(names_, request, &leases_, holder.get()));
     co_return RpcReply(place.SerializeAsString(), Payload());

@@ -52,8 +52,7 @@ Status CheckMaySetPolicy(const Namespace& names, const proto::Caller& caller, co
 
 // Empty if it is not above `path`: the first name of a hard link may be in a directory that the caller cannot see.
 Result<std::string> PathIfAbove(const Namespace& names, InodeId directory, const Path& path) {
-  PICKET_ASSIGN(found, names.PathOf(directory));
-  const std::optional<Path>& above = found;
+  PICKET_ASSIGN(above, names.PathOf(directory));
   return above && path.IsWithin(*above) ? above->Absolute() : "";
 }
 

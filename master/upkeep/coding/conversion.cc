@@ -62,8 +62,7 @@ Result<record::Chunk> Conversion::CheckCurrent(const ChunkRow& planned) const {
   const TaskVerdict verdict = JudgeTask(store_, serving_, TaskEffect::kConvertsChunks);
   if (!verdict.runs()) return outdated(verdict.reason);
   const InodeId inode(planned.record.inode());
-  PICKET_ASSIGN(place, chunks_.At(inode, planned.record.index()));
-  std::optional<ChunkRow>& now = place;
+  PICKET_ASSIGN(now, chunks_.At(inode, planned.record.index()));
   if (!now || now->id != planned.id) return outdated("it has left its file");
   if (now->record.has_coding()) return outdated("it is coded already");
   if (!HasCodedContent(now->record, planned.record) && !PICKET_MUTANT(coding_same_content)) {

@@ -71,8 +71,7 @@ Result<Redundancy> FragmentBuilder::CheckAvailable(const ChunkRow& chunk) const 
 }
 
 Task<Status> FragmentBuilder::Verify(ChunkRow chunk, StillWanted wanted) {
-  PICKET_CO_ASSIGN(available, CheckAvailable(chunk));
-  const Redundancy& redundancy = available;
+  PICKET_CO_ASSIGN(redundancy, CheckAvailable(chunk));
   // A server with parity reads one of the inputs from its own disk.
   const size_t index = redundancy.code.data + (env_.Random() % redundancy.code.parity);
   const ServerId verifier = redundancy.fragments[index].confirmed.front();

@@ -139,8 +139,7 @@ Task<Status> PolicyWalker::Pass(const TaskContext& task, Tally* tally) {
 }
 
 Result<std::optional<Resolved>> PolicyWalker::TopOf(InodeId directory, Tally* tally) const {
-  PICKET_ASSIGN(found_path, names_.PathOf(directory));
-  const std::optional<Path>& path = found_path;
+  PICKET_ASSIGN(path, names_.PathOf(directory));
   if (!path) return std::nullopt;
   PICKET_ASSIGN(entry, names_.Get(directory));
   PICKET_ASSIGN(applied, CodingPolicyOf(names_, entry));
@@ -154,16 +153,14 @@ Result<std::optional<Resolved>> PolicyWalker::TopOf(InodeId directory, Tally* ta
 }
 
 Task<Status> PolicyWalker::WalkTree(InodeId directory, Tally* tally) {
-  PICKET_CO_ASSIGN(found, TopOf(directory, tally));
-  const std::optional<Resolved>& top = found;
+  PICKET_CO_ASSIGN(top, TopOf(directory, tally));
   if (!top) co_return Status();
   TreeWalk walk(names_);
   PICKET_CO_TRY(walk.Begin(*top));
   for (;;) {
     co_await walk.Preload({});
     co_await Pace(tally, 1);
-    PICKET_CO_ASSIGN(next, walk.Next());
-    const std::optional<TreeWalk::Item>& item = next;
+    PICKET_CO_ASSIGN(item, walk.Next());
     if (!item) co_return Status();
     const Entry& entry = item->entry;
     if (entry.is_directory() && entry.id != directory && IsWalkedSeparately(entry)) walk.Skip();

@@ -31,8 +31,7 @@ bool FlockExclusion::AppliesTo(InodeId file, uint64_t session_attachment) const 
 Result<std::string> FlockExclusion::GuardLockFor(const proto::LockRangeRequest& request) const {
   const InodeId file(request.inode());
   if (!request.lock().flock() || !names_.guards().IsLock(file)) return "";
-  PICKET_ASSIGN(found, names_.PathOf(file));
-  const auto& path = found;
+  PICKET_ASSIGN(path, names_.PathOf(file));
   if (!path) return "";  // a guard's lock file is pinned, so it has one
   const bool visible = IsVisible(names_, request.caller(), *path);
   if (request.lock().type() == proto::RangeLock::EXCLUSIVE) {

@@ -111,8 +111,7 @@ Result<bool> LockMarks::MayHaveLostMarks() const {
 Status LockMarks::CheckNoMarkWasLost(const Path& path, InodeId file) const {
   PICKET_ASSIGN(doubtful, MayHaveLostMarks());
   if (!doubtful) return {};
-  PICKET_ASSIGN(row, store_.GetAs<record::LockMark>(UnmarkedKey(file)));
-  const Row& reset = row;
+  PICKET_ASSIGN(reset, store_.GetAs<record::LockMark>(UnmarkedKey(file)));
   return reset && !IsSuspended(*reset) ? Status() : Fail(MarkSuspended(path));
 }
 
@@ -180,8 +179,7 @@ Result<bool> LockMarks::Judge(Batch* batch, const proto::OpenRequest& request, c
     PICKET_TRY(CheckNoTokenIsNeeded(path, id));
     return false;
   }
-  PICKET_ASSIGN(row, Read(path));
-  const Row& mark = row;
+  PICKET_ASSIGN(mark, Read(path));
   if (!mark && !PICKET_MUTANT(mark_maybe_lost)) PICKET_TRY(CheckNoMarkWasLost(path, id));
   record::LockMark claim;
   claim.set_token(request.outside_token());
@@ -242,8 +240,7 @@ Result<std::optional<LockMarks::Info>> LockMarks::Find(const Path& path) const {
 Result<std::optional<LockMarks::Info>> LockMarks::Reset(Batch* batch, const proto::Caller& caller,
                                                         std::string_view path, std::optional<uint64_t> token) const {
   PICKET_ASSIGN(at, names_.Resolve(&caller, path, Purpose::kExempt));
-  PICKET_ASSIGN(row, Read(at.path));
-  const Row& old = row;
+  PICKET_ASSIGN(old, Read(at.path));
   if (!old && !token) PICKET_TRY(at.CheckExists());
   if (!old && at.target && at.target->is_directory()) {
     return Fail(Error(Code::kIsDirectory, at.path.Quoted() + " is a directory").WithNextStep("name the lock's file"));
@@ -266,8 +263,7 @@ Result<std::optional<LockMarks::Info>> LockMarks::Reset(Batch* batch, const prot
 }
 
 Status LockMarks::Remove(Batch* batch, const Path& path) const {
-  PICKET_ASSIGN(row, Read(path));
-  const Row& mark = row;
+  PICKET_ASSIGN(mark, Read(path));
   if (!mark) return {};
   PICKET_TRY(Count(batch, mark->creator(), /*added=*/false, kMaxMarks));
   if (mark->timeline() == timeline()) PICKET_TRY(CountCurrent(batch, -1));

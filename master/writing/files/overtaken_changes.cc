@@ -165,8 +165,7 @@ Status OvertakenChanges::Judge(proto::Method method, const Request& request, con
   }
   const NamesOfRequest changed = NamesChangedBy(method, request);
   for (const ChangedName& name : changed.names) {
-    PICKET_ASSIGN(found, PathOf(name));
-    const std::optional<Path>& path = found;
+    PICKET_ASSIGN(path, PathOf(name));
     if (!path) continue;
     if (abandoned) return Fail(Refusal(name, "its client has stopped waiting"));
     PICKET_ASSIGN(overtaken, IsOvertaken(name, *path, *changed.caller, {{revision, tick}, mutation.own_revision()}));

@@ -159,8 +159,7 @@ Status BorderSurvey::FollowMoves() {
 }
 
 Status BorderSurvey::ExamineChanged(InodeId id, Subtree* tree) {
-  PICKET_ASSIGN(found, FindInTree(id, tree));
-  std::optional<Entry>& entry = found;
+  PICKET_ASSIGN(entry, FindInTree(id, tree));
   if (!entry) return {};
   if (entry->is_directory()) pending_.push_back({id, ""});
   if (HasUnboundSession(id)) writers_.insert(id);

@@ -40,8 +40,7 @@ Error GuardArming::Refusal(const proto::GuardRequest& request, const BorderFindi
 
 Status GuardArming::Begin(Batch* batch, const proto::GuardRequest& request, const BorderSurvey::Goal& goal,
                           record::Guard row) {
-  PICKET_ASSIGN(step, BorderSurvey(watch_, goal).Step());
-  const std::optional<BorderFindings>& findings = step;
+  PICKET_ASSIGN(findings, BorderSurvey(watch_, goal).Step());
   if (findings && PreventsGuard(*findings, row)) return Fail(Refusal(request, *findings));
   row.set_arming(!findings || !findings->empty());
   if (row.arming() && names_.guards().arming().size() >= kMaxArming) {
@@ -106,8 +105,7 @@ Task<Result<bool>> GuardArming::Advance(DutyHandle duty, InodeId directory) {
   PICKET_CO_ASSIGN(row, guards.RowOf(directory));
   const BorderSurvey::Goal goal{directory, directory, guards.all().at(directory).lock};
   Progress& progress = progress_.try_emplace(goal, watch_, goal).first->second;
-  PICKET_CO_ASSIGN(step, progress.survey.Step());
-  const std::optional<BorderFindings>& findings = step;
+  PICKET_CO_ASSIGN(findings, progress.survey.Step());
   if (!findings) {
     co_await progress.survey.Preload();
     co_return true;

@@ -94,8 +94,7 @@ Result<proto::MirrorResponse> CopiedVolumes::MoveEntries(const proto::MirrorRequ
 
 Status CopiedVolumes::Add(const proto::MirrorRequest& request, const Resolved& at, Batch* batch) const {
   PICKET_TRY(CheckCaller(request.caller()));
-  const auto name = VolumeNameAt(at);
-  if (!name) return Fail(name.error());
+  PICKET_TRY(VolumeNameAt(at));
   if (names_.guards().VolumeOf(at.id) != nullptr) return {};
   const proto::TreeSetting::Volume& wanted = request.setting().volume();
   const Entry& data = *at.target_or_null();
@@ -112,8 +111,7 @@ Status CopiedVolumes::Add(const proto::MirrorRequest& request, const Resolved& a
   PICKET_ASSIGN(row, NewGuardRow(names_, request.caller(), at.id, lock.id));
   Quotas& quotas = names_.quotas();
   if (!quotas.all().contains(at.id)) {
-    PICKET_ASSIGN(counted, quotas.BelowOrAsk(at.id));
-    const std::optional<Quotas::Tally>& below = counted;
+    PICKET_ASSIGN(below, quotas.BelowOrAsk(at.id));
     if (!below) return Fail(Quotas::BeingCounted(data.inode));
     quotas.Set(batch, at.id, data.inode, *below, std::nullopt, std::nullopt);
     names_.retained().RequestRecount();

@@ -98,9 +98,8 @@ Result<proto::MirrorResponse> DormantSettings::Get(const Request& request) const
   response.set_has_public_objects(copy.inode.dormancy().has_public_objects());
   response.set_guarded(HasArmedMirrorGuard(names_, copy));
   if (request.page() >= version.pages()) return response;
-  PICKET_ASSIGN(row,
+  PICKET_ASSIGN(page,
                 names_.store().GetAs<proto::DormantPage>(keys::DormantPage(copy.id, version.slot(), request.page())));
-  std::optional<proto::DormantPage>& page = row;
   if (!page) return Fail(Code::kCorrupt, "a page of dormant settings is missing");
   *response.mutable_settings() = std::move(*page);
   return response;

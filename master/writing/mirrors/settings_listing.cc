@@ -66,9 +66,8 @@ Result<std::string> SettingsListing::Step(const std::string& cursor) {
                                       &SettingsListing::AddSnapshots, &SettingsListing::AddSnapshottable};
   const size_t table = cursor.empty() ? 0 : static_cast<uint8_t>(cursor.front());
   if (table >= kTables.size()) return Fail(Code::kInvalidArgument, "this is no cursor of a listing of settings");
-  const Position read = (this->*kTables.at(table))(cursor.empty() ? "" : cursor.substr(1));
-  if (!read) return Fail(read.error());
-  if (const std::optional<std::string>& position = *read) return static_cast<char>(table) + *position;
+  PICKET_ASSIGN(read, (this->*kTables.at(table))(cursor.empty() ? "" : cursor.substr(1)));
+  if (const std::optional<std::string>& position = read) return static_cast<char>(table) + *position;
   return table + 1 < kTables.size() ? std::string(1, static_cast<char>(table + 1)) : "";
 }
 

@@ -32,10 +32,9 @@ Result<bool> KeyListing::Step() {
   cost_ = 0;
   cost_limit_ = step_size_;
   step_began_ = cursor_.position();
-  auto done = Visit(*at->target, top);
-  if (!done) return done;
-  response_.set_more(!*done);
-  return *done || cursor_.room() == 0;
+  PICKET_ASSIGN(done, Visit(*at->target, top));
+  response_.set_more(!done);
+  return done || cursor_.room() == 0;
 }
 
 Result<bool> KeyListing::Visit(const Entry& directory, const std::string& key) {

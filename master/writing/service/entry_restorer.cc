@@ -76,11 +76,10 @@ Result<record::Xattrs> XattrsToRestore(const Namespace& names, const proto::Call
                                        const Entry& present) {
   auto shown = XattrsOf(names.store(), source);
   if (!shown || IsSuperuser(names.superusers(), caller)) return shown;
-  auto kept = XattrsOf(names.store(), present);
-  if (!kept) return kept;
+  PICKET_ASSIGN(kept, XattrsOf(names.store(), present));
   const auto is_trusted = [](const record::Xattrs::Xattr& xattr) { return xattr.name().starts_with("trusted."); };
   std::vector<record::Xattrs::Xattr> all;
-  std::ranges::copy_if(kept->xattrs(), std::back_inserter(all), is_trusted);
+  std::ranges::copy_if(kept.xattrs(), std::back_inserter(all), is_trusted);
   std::ranges::remove_copy_if(shown->xattrs(), std::back_inserter(all), is_trusted);
   std::ranges::sort(all, {}, &record::Xattrs::Xattr::name);
   shown->mutable_xattrs()->Assign(all.begin(), all.end());
@@ -180,8 +179,7 @@ QuotaLimits::Restoration EntryRestorer::RestorationOf(const Entry& source, const
 
 Result<EntryRestorer::Response> EntryRestorer::Create(const Request& request, const Entry& source, const Resolved& at,
                                                       Batch* batch, Portion* portion) {
-  PICKET_ASSIGN(parent, CheckCreation(request, source));
-  Entry& directory = parent;
+  PICKET_ASSIGN(directory, CheckCreation(request, source));
   PICKET_ASSIGN(xattrs, XattrsToRestore(names_, request.caller(), source, Entry()));
   if (source.is_file()) PICKET_TRY(ReadPortion(source, 0, portion));
   PICKET_TRY(QuotaLimits(names_).CheckSize(directory));

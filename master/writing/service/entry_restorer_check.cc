@@ -23,8 +23,7 @@ Status EntryRestorer::CheckRemoval(const Request& request) const {
 }
 
 Result<bool> EntryRestorer::IsReplaced(InodeId member, Subtree* replaced) const {
-  PICKET_ASSIGN(found, names_.PathOf(member));
-  const std::optional<Path>& path = found;
+  PICKET_ASSIGN(path, names_.PathOf(member));
   if (!path || Trash::Contains(*path)) return true;
   return replaced->Contains(member);
 }

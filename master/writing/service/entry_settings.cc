@@ -47,8 +47,7 @@ Status SetEntrySettings(const Namespace& names, const proto::EntrySettings& sett
                         Entry* entry) {
   PICKET_TRY(CheckWishes(settings.replication(), 0));
   if (settings.bucket_owner().size() > kMaxNameBytes) return Fail(Code::kInvalidArgument, "a user's name is too long");
-  PICKET_ASSIGN(found, DormantCopyOf(names, *entry));
-  std::optional<Entry>& copy = found;
+  PICKET_ASSIGN(copy, DormantCopyOf(names, *entry));
   if (!copy && !PICKET_MUTANT(settings_only_dormant)) return Fail(NotDormant(path, ""));
   record::Inode& inode = entry->inode;
   const bool local = entry->is_directory() && (settings.local_replication() || HasLocalReplication(inode));

@@ -51,8 +51,7 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
     PICKET_CO_ASSIGN(applied, CodingPolicyOf(names_, *top));
     if (applied.exists()) *sum.mutable_code() = applied.policy.code();
   }
-  const Result<bool> any_coded = with_coding ? options_.chunks->HasEverCoded() : false;
-  if (!any_coded) co_return Fail(any_coded.error());
+  PICKET_CO_ASSIGN(any_coded, with_coding ? options_.chunks->HasEverCoded() : false);
   std::optional<std::pair<Entry, proto::CodingTotals*>> large_file;  // whose chunks are yet to be counted
   std::vector<Level> levels;
   const bool with_snapshots =
@@ -74,7 +73,7 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
       to.set_stored_bytes(to.stored_bytes() + entry.inode.stored_bytes());
       to.set_bytes_with_replicas(to.bytes_with_replicas() + entry.inode.stored_bytes() * entry.inode.replication());
       if (request.with_factors()) AddToFactors(entry.inode, &to);
-      if (*any_coded && MayHaveCodedChunks(entry.inode)) large_file.emplace(entry, to.mutable_coded());
+      if (any_coded && MayHaveCodedChunks(entry.inode)) large_file.emplace(entry, to.mutable_coded());
       return;
     }
     to.set_directories(to.directories() + 1);
@@ -102,10 +101,9 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
       const Entry entry = std::move(level.page[level.next++]);
       if (request.as_charged() && Namespace::IsLinkedAs(entry.inode, kRootInode, kTrashName)) continue;
       if (!request.as_charged() && IsUploadDirectory(entry)) continue;
-      const Result<bool> counts = with_snapshots && entry.as_of != kNow ? departed.Claim(entry) : true;
-      if (!counts) co_return Fail(counts.error());
+      PICKET_CO_ASSIGN(counts, with_snapshots && entry.as_of != kNow ? departed.Claim(entry) : true);
       seen = store_.revision();
-      if (*counts) count(entry);  // may add a level: `level` is not used after it
+      if (counts) count(entry);  // may add a level: `level` is not used after it
       if (with_snapshots && pacer.Spend()) co_await pacer.Yield();
       continue;
     }

@@ -96,8 +96,7 @@ Status SharedChunks::SettleChunk(Batch* batch, ChunkId chunk, int64_t lost,
     batch->Remove(keys::FileChunk(kKeptInode, chunk.value));
     return {};
   }
-  PICKET_ASSIGN(stored, chunks_.Get(chunk));
-  const std::optional<record::Chunk>& record = stored;
+  PICKET_ASSIGN(record, chunks_.Get(chunk));
   if (!record) return Fail(Code::kCorrupt, "it has no record");
   env_.Reached("shared_chunk_kept");
   batch->Put(keys::Shares(chunk), keys::EncodeU64(static_cast<uint64_t>(left)));

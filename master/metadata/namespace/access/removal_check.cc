@@ -84,9 +84,8 @@ Result<bool> RemovalCheck::Step(const Resolved& top) {
     pending_.pop_back();
     const Status allowed = CheckPage(page, &work);
     if (allowed) continue;
-    const auto inside = tree.Contains(page.directory);  // it may have been moved out or deleted since it was found
-    if (!inside) return Fail(inside.error());
-    if (*inside) return Fail(allowed.error());
+    PICKET_ASSIGN(inside, tree.Contains(page.directory));  // it may have been moved out or deleted since it was found
+    if (inside) return Fail(allowed.error());
   }
   return pending_.empty();
 }

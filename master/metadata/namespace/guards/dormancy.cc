@@ -42,8 +42,7 @@ Error NotDormant(const Path& path, std::string_view state) {
 
 Result<Entry> ChangingCopyOf(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
   PICKET_TRY(at.CheckExists());
-  PICKET_ASSIGN(found, DormantCopyOf(names, *at.target_or_null()));
-  std::optional<Entry>& copy = found;
+  PICKET_ASSIGN(copy, DormantCopyOf(names, *at.target_or_null()));
   const GuardedWriters* const writers = names.guards().writers();
   if (copy && writers != nullptr) {
     const record::Dormancy& state = copy->inode.dormancy();

@@ -67,9 +67,8 @@ Result<Quotas::Chain> Quotas::ChainFrom(uint64_t id, bool released, const Change
 
 Result<uint64_t> Quotas::Nearest(uint64_t id) const {
   while (id != 0 && !quotas_.contains(InodeId(id))) {
-    auto up = Up(InodeId(id), nullptr);
-    if (!up) return up;
-    id = *up;
+    PICKET_ASSIGN(up, Up(InodeId(id), nullptr));
+    id = up;
     PICKET_TRY(SkipOrdinary(&id, nullptr));
   }
   return id;

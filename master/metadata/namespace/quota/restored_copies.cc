@@ -20,8 +20,7 @@ Result<InodeId> RestoredCopies::Next(InodeId after) const {
 
 Result<InodeId> RestoredCopies::OriginalOf(InodeId id) const {
   if (!any()) return InodeId();
-  PICKET_ASSIGN(stored, store_.GetAs<record::RestoredCopies>(keys::RestoredCopies(id)));
-  const std::optional<record::RestoredCopies>& row = stored;
+  PICKET_ASSIGN(row, store_.GetAs<record::RestoredCopies>(keys::RestoredCopies(id)));
   if (!row) return InodeId();
   return row->original() != 0 ? InodeId(row->original()) : id;
 }

@@ -82,10 +82,9 @@ void RestoredUsage::AddTrash(const Shape& shape, QuotaUse use, ChargeTable::Rows
 
 Result<QuotaUse> RestoredUsage::CreditOf(InodeId quota) {
   PICKET_TRY(Step());
-  auto credit = credit_.Of(quota);
-  if (!credit) return credit;
+  PICKET_ASSIGN(credit, credit_.Of(quota));
   PICKET_ASSIGN(lapsed, lapsed_.Of(quota));
-  return NotNegative(*credit += lapsed);
+  return NotNegative(credit += lapsed);
 }
 
 Result<QuotaUse> RestoredUsage::CreditAfterMove(InodeId top, std::span<const InodeId> inodes, bool has_places,

@@ -55,8 +55,7 @@ void SnapshotAncestry::Observe(const Batch& batch) {
 Result<bool> SnapshotAncestry::ReadParents(size_t limit) {
   for (; limit > 0 && !unread_.empty(); --limit) {
     const InodeId directory = *unread_.begin();
-    PICKET_ASSIGN(row, store_.GetAs<record::Inode>(keys::Inode(directory)));
-    const std::optional<record::Inode>& inode = row;
+    PICKET_ASSIGN(inode, store_.GetAs<record::Inode>(keys::Inode(directory)));
     Attach(directory, inode ? Namespace::ParentId(*inode) : InodeId());
   }
   return !unread_.empty();
