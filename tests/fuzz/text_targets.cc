@@ -9,6 +9,7 @@
 #include "common/base/check.h"
 #include "common/base/utf8.h"
 #include "common/obs/config.h"
+#include "common/obs/nearest.h"
 #include "common/obs/toml.h"
 #include "common/obs/units.h"
 #include "master/metadata/namespace/path.h"
