@@ -59,7 +59,7 @@ Upkeep::Upkeep(Env& env, const MasterOptions& o, Metadata& m, Chunks& c, Writing
       accounts(env, m.names),
       sweeper(env, m.store, m.names, c.chunks, w.goals, c.locations.attention()),
       deletes(env, m.store, c.servers, c.locations, c.orders, c.safe_mode),
-      garbage(env, m.store, c.chunks, c.servers, c.locations, c.view, deletes,
+      garbage(env, c.chunks, c.servers, c.locations, c.view, deletes,
               GarbageCollector::Options{o.gc_interval, o.gc_settle, o.dead_after}),
       stale(env, c.chunks, w.sessions, c.view, c.locations, w.reserved, deletes,
             StaleCollector::Options{o.stale_interval, o.stale_settle, o.orphan_grace}),

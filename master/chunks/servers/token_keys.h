@@ -56,7 +56,6 @@ class TokenKeys {
   // Every key that is honoured, sealed; `number` names this ring.
   proto::KeyRing Ring() const;
   uint64_t ring_number() const { return ring_.number; }
-  uint64_t signing_key() const { return signing_; }
   const std::string& cluster() const { return secret_.cluster; }
 
   static constexpr Nanos kLook = 1s;         // between two looks

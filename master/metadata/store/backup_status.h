@@ -18,9 +18,7 @@ inline constexpr std::string_view kLastBackupFile = "last_backup";
 struct BackupStatus {
   BackupOptions options;
   int64_t last_success_ns = 0;  // when the newest complete backup in the directory was taken
-  int64_t last_failure_ns = 0;
-  std::string failure = {};  // the cause and the next step; empty unless the last attempt failed
-  bool running = false;      // also until the directory has first been read, so that an old time is no alarm yet
+  std::string failure = {};     // the cause and the next step; empty unless the last attempt failed
 };
 
 }  // namespace picket

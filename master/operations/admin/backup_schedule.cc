@@ -81,14 +81,12 @@ Nanos BackupSchedule::LookInterval() const { return std::min(status_.options.int
 StepResult BackupSchedule::Step() {
   const BackupOptions& options = status_.options;
   const Status done = co_await TakeIfDue();
-  status_.running = false;
   if (done) {
     status_.failure.clear();
     co_return NextStep::Pause(std::clamp<Nanos>(TimeUntilDue(), 100ms, LookInterval()));
   }
   retry_ = status_.failure.empty() ? LookInterval() : std::min<Nanos>({2 * retry_, options.interval, 15min});
   const Error& error = done.error();
-  status_.last_failure_ns = env_.WallNanos();
   status_.failure = fmt::format("{}; {}", error.message,
                                 error.next_step.empty() ? "check " + options.dir + " (backup_dir)" : error.next_step);
   PICKET_LOG(env_, kError, "the scheduled metadata backup failed, and is retried in {}: {}", FormatDuration(retry_),
@@ -117,7 +115,6 @@ Task<Status> BackupSchedule::TakeIfDue() {
   const std::string backup =
       fmt::format("{}/{}-{}", status_.options.dir, secret_.cluster, FormatUtc(now_ns, "%Y%m%dT%H%M%SZ"));
   if (co_await fs.Exists(backup)) co_return Status();  // the next second has another name
-  status_.running = true;
   const uint64_t id = env_.Random();
   const Status written = co_await Write(backup, id);
   source_.Forget(id);

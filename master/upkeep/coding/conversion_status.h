@@ -14,7 +14,6 @@ struct ConversionStatus {
   uint64_t outdated = 0;         // attempts that lost to a writer, a copy, a deletion or a new policy
   uint64_t under_way = 0;
   uint64_t waiting = 0;        // chunks that the last complete pass had to leave for later
-  uint64_t passes = 0;         // complete ones, over all policies
   std::string state = "idle";  // "idle", "running", "off", or "paused: " and the reason
   std::string lack;            // what the cluster lacks for some policy; empty if nothing
   std::string last_failure;

@@ -75,7 +75,6 @@ Task<Status> PolicyWalker::PassIfChanged(const TaskContext& task) {
   next_pass_ = pause > interval_ ? std::optional(env_.Now() + pause) : std::nullopt;
   PICKET_CO_TRY(passed);
   if (std::string lack = pool_.TakeLack(); !lack.empty()) tally.lack = std::move(lack);
-  ++status_.passes;
   status_.waiting = tally.waiting;
   if (tally.waiting == 0 && tally.lack.empty()) settled_at_ = changes;
   status_.lack = std::move(tally.lack);

@@ -35,11 +35,10 @@ class GarbageCollector {
     // After an activation no record goes for that long: servers that were away come back with replicas.
     Nanos dead_after = 60s;
   };
-  GarbageCollector(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
+  GarbageCollector(Env& env, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
                    const ChunkView& view, DeleteOrders& deletes, Options options)
       : env_(env),
         activated_(env.Now()),
-        store_(store),
         chunks_(chunks),
         servers_(servers),
         locations_(locations),
@@ -67,7 +66,6 @@ class GarbageCollector {
 
   Env& env_;
   const Mono activated_;
-  MetaStore& store_;
   ChunkTable& chunks_;
   ServerTable& servers_;
   LocationMap& locations_;
