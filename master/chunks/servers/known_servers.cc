@@ -17,9 +17,7 @@ constexpr char kNotExpectedState[] = "dead";
 
 proto::ServerReport RowOf(const Server& server) {
   proto::ServerReport row;
-  row.mutable_hop()->set_server(server.id.value);
-  row.mutable_hop()->set_host(server.endpoint.host);
-  row.mutable_hop()->set_port(server.endpoint.port);
+  *row.mutable_hop() = server.Address();
   row.set_rack(server.rack);
   row.set_software(server.software);
   previous_release::CompleteKnownServer(&row);

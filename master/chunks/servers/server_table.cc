@@ -80,11 +80,22 @@ Nanos ServerTable::CongestionOf(const Server& server) const {
   return Congestion::Of(env_).Confirmed(server.endpoint, env_.Now());
 }
 
-proto::Hop ServerTable::HopOf(const Server& server) const {
+std::string ListOfServers(const std::vector<ServerId>& servers) {
+  std::string out;
+  for (ServerId server : servers) out += (out.empty() ? "" : ", ") + ToString(server);
+  return out;
+}
+
+proto::Hop Server::Address() const {
   proto::Hop hop;
-  hop.set_server(server.id.value);
-  hop.set_host(server.endpoint.host);
-  hop.set_port(server.endpoint.port);
+  hop.set_server(id.value);
+  hop.set_host(endpoint.host);
+  hop.set_port(endpoint.port);
+  return hop;
+}
+
+proto::Hop ServerTable::HopOf(const Server& server) const {
+  proto::Hop hop = server.Address();
   hop.set_incarnation(server.incarnation.value);
   hop.set_congestion_ms(static_cast<uint32_t>(CongestionOf(server) / 1ms));
   return hop;

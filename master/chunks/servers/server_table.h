@@ -84,7 +84,12 @@ struct Server {
   // A server that cannot write cannot store a new master's epoch, and so may not report its replicas.
   bool cannot_report() const { return space.disks() == proto::Space::DISKS_UNWRITABLE && !reported; }
   bool has_no_working_disk() const { return has_lost_all_disks() || cannot_report(); }
+  // A hop with only its ID and address.
+  proto::Hop Address() const;
 };
+
+// Separated by commas, for a message.
+std::string ListOfServers(const std::vector<ServerId>& servers);
 
 class ServerTable {
  public:

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/coding.h"
+#include "master/metadata/database/leveldb_support.h"
 #include "master/metadata/store/keys.h"
 #include "master/metadata/store/shared_prefix.h"
 
@@ -17,17 +18,6 @@ constexpr size_t kEventRecordHead = 20;  // revision, time, size
 constexpr size_t kEventNumbers = 11;
 constexpr size_t kEventTexts = 4;
 constexpr size_t kLongestVarint = 10;
-
-bool TakeVarint(std::string_view* bytes, uint64_t* value) {
-  *value = 0;
-  for (unsigned shift = 0; shift < 64 && !bytes->empty(); shift += 7) {
-    const auto byte = static_cast<uint8_t>(bytes->front());
-    bytes->remove_prefix(1);
-    *value |= uint64_t{byte & 0x7fU} << shift;
-    if (byte < 0x80) return true;
-  }
-  return false;
-}
 
 }  // namespace
 
@@ -97,14 +87,16 @@ bool TakeEventRecord(std::string_view* row, EventRecord* record) {
 bool TakeEvent(std::string_view* events, NamespaceEvent* event, std::string* path) {
   std::array<uint64_t, kEventNumbers> numbers{};
   for (uint64_t& number : numbers) {
-    if (!TakeVarint(events, &number)) return false;
+    const auto taken = TakeLevelDbVarint(events);
+    if (!taken) return false;
+    number = *taken;
   }
   std::array<std::string_view, kEventTexts> texts;
   for (std::string_view& text : texts) {
-    uint64_t size = 0;
-    if (!TakeVarint(events, &size) || size > events->size()) return false;
-    text = events->substr(0, size);
-    events->remove_prefix(size);
+    const auto size = TakeLevelDbVarint(events);
+    if (!size || *size > events->size()) return false;
+    text = events->substr(0, *size);
+    events->remove_prefix(*size);
   }
   const auto [kind, flags, inode, parent, to_parent, mode, replication, chunk_size, length, mtime_ns, shared] = numbers;
   if (kind == 0 || kind > static_cast<uint64_t>(EventKind::kSilent) || shared > path->size()) return false;

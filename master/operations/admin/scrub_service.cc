@@ -58,10 +58,7 @@ Task<Result<proto::ScrubResponse>> ScrubService::Serve(proto::ScrubRequest reque
   std::vector<Task<proto::ServerScrub>> asks;
   for (const auto& [id, server] : servers_.all()) {
     if (request.server() != 0 && request.server() != id.value) continue;
-    proto::Hop hop;
-    hop.set_server(id.value);
-    hop.set_host(server.endpoint.host);
-    hop.set_port(server.endpoint.port);
+    proto::Hop hop = server.Address();
     hop.set_incarnation(server.incarnation.value);
     asks.push_back(Ask(this, std::move(hop), request.now()));
     if (request.now()) started_(id);

@@ -84,11 +84,7 @@ Task<> Archiver::Tell(ServerId id, bool routine) {
   proto::WriteArchiveRequest request;
   std::optional<uint64_t> least;
   for (const auto& [holder, stream] : streams_) {
-    const Server& server = *in_.servers.Find(holder);
-    proto::Hop* hop = request.mutable_directory()->add_servers();
-    hop->set_server(holder.value);
-    hop->set_host(server.endpoint.host);
-    hop->set_port(server.endpoint.port);
+    *request.mutable_directory()->add_servers() = in_.servers.Find(holder)->Address();
     if (const auto archived = stream->archived()) least = std::min(*archived, least.value_or(*archived));
   }
   if (request.has_directory()) {

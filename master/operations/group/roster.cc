@@ -1,5 +1,7 @@
 #include "master/operations/group/roster.h"
 
+#include <ranges>
+
 namespace picket {
 
 std::map<std::string, MemberRoster::Entry> MemberRoster::ParseOthers(const std::vector<KvRow>& rows) const {
@@ -89,10 +91,7 @@ Task<Status> MemberRoster::Exchange(proto::GroupMember own, bool active) {
 }
 
 std::vector<std::string> MemberRoster::OtherAddresses() const {
-  std::vector<std::string> addresses;
-  addresses.reserve(others_.size());
-  for (const auto& [address, entry] : others_) addresses.push_back(address);
-  return addresses;
+  return std::ranges::to<std::vector>(std::views::keys(others_));
 }
 
 std::vector<std::string> MemberRoster::WithoutSecurityState(uint64_t number) const {

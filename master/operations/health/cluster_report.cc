@@ -7,9 +7,7 @@ namespace picket {
 
 proto::ServerReport ReportOf(const Server& server, Liveness liveness, Duty duty, Mono now) {
   proto::ServerReport out;
-  out.mutable_hop()->set_server(server.id.value);
-  out.mutable_hop()->set_host(server.endpoint.host);
-  out.mutable_hop()->set_port(server.endpoint.port);
+  *out.mutable_hop() = server.Address();
   out.mutable_hop()->set_incarnation(server.incarnation.value);
   out.set_rack(server.rack);
   out.set_state(std::string(LivenessName(liveness)));

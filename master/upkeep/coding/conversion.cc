@@ -36,9 +36,8 @@ bool AsksFor(const AppliedPolicy& applied, const proto::Coding& coding) {
 Result<std::vector<Conversion::Subject>> Conversion::SubjectsOf(InodeId file, uint64_t first_index,
                                                                 size_t limit) const {
   std::vector<Subject> subjects;
-  const auto entry = names_.Get(file);
-  if (!entry && entry.error().code == Code::kNotFound) return subjects;
-  if (!entry) return Fail(entry.error());
+  PICKET_ASSIGN(entry, names_.Find(file));
+  if (!entry) return subjects;
   PICKET_ASSIGN(applied, CodingPolicyOf(names_, *entry));
   if (!applied.exists()) return subjects;
   PICKET_ASSIGN(chunks, chunks_.OfFile(file, first_index, limit));

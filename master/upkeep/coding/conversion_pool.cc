@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "common/obs/log.h"
 #include "master/chunks/fragments/fragment_placement.h"
@@ -117,9 +118,7 @@ Result<std::vector<ServerId>> ConversionPool::ChooseServers(const Conversion::Su
     if (load >= options_.max_per_server) busy.push_back(server);
   }
   std::erase_if(avoided_until_, [this](const auto& entry) { return entry.second <= env_.Now(); });
-  std::vector<ServerId> avoided;
-  avoided.reserve(avoided_until_.size());
-  for (const auto& [server, until] : avoided_until_) avoided.push_back(server);
+  auto avoided = std::ranges::to<std::vector>(std::views::keys(avoided_until_));
   if (subject.plan.step != CodingPlan::Step::kDecode) {
     // Also before recoding, which must not leave the chunk replicated.
     const std::vector<PlacementCandidate> candidates = servers_.Candidates();

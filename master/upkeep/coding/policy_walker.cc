@@ -105,9 +105,8 @@ Task<Status> PolicyWalker::WalkClosed() {
 }
 
 Result<bool> PolicyWalker::IsDue(InodeId file, Tally* tally) {
-  const auto entry = names_.Get(file);
-  if (!entry && entry.error().code == Code::kNotFound) return false;
-  if (!entry) return Fail(entry.error());
+  PICKET_ASSIGN(entry, names_.Find(file));
+  if (!entry) return false;
   PICKET_ASSIGN(applied, CodingPolicyOf(names_, *entry));
   if (!applied.in_force() || !entry->is_file()) return false;
   const int64_t wait_ns = applied.replicates() ? 0 : applied.after().count();

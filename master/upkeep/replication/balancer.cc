@@ -232,9 +232,7 @@ Task<Result<proto::BalanceResponse>> Balancer::Serve(proto::BalanceRequest reque
   for (const ServerWeight& weight : weights.servers) {
     const Server& server = *servers_.Find(weight.server);
     auto* out = response.add_servers();
-    out->mutable_hop()->set_server(server.id.value);
-    out->mutable_hop()->set_host(server.endpoint.host);
-    out->mutable_hop()->set_port(server.endpoint.port);
+    *out->mutable_hop() = server.Address();
     out->set_rack(server.rack);
     out->set_total_bytes(server.space.total_bytes());
     out->set_replica_bytes(server.space.replica_bytes());

@@ -75,12 +75,6 @@ RepairPriority PriorityOf(const RepairCase& chunk, const Standing& standing) {
   return there < min ? RepairPriority::kBelowMin : RepairPriority::kBelowGoal;
 }
 
-std::string Names(const std::vector<ServerId>& servers) {
-  std::string out;
-  for (ServerId server : servers) out += (out.empty() ? "" : ", ") + ToString(server);
-  return out;
-}
-
 // Rule 5. It leaves the chunk on as many hosts as its goal allows, so spreading and removal never undo each other.
 ServerId PickVictim(const RepairCase& chunk, const Standing& standing) {
   const auto rank = [&](ServerId id) {
@@ -105,9 +99,9 @@ std::string WhyNoSource(const RepairCase& chunk, const Standing& standing) {
   if (standing.MayBeSalvaged()) return kSalvageFailed;
   if (standing.awaited.empty()) return "no valid replica is left: see 'picket explain CHUNK'";
   if (std::ranges::all_of(standing.awaited, [&chunk](ServerId id) { return chunk.servers.at(id).is_there(); })) {
-    return "waiting for the next heartbeat of the live servers that hold it: " + Names(standing.awaited);
+    return "waiting for the next heartbeat of the live servers that hold it: " + ListOfServers(standing.awaited);
   }
-  return "the remaining replicas are on servers that are down or have not reported: " + Names(standing.awaited);
+  return "the remaining replicas are on servers that are down or have not reported: " + ListOfServers(standing.awaited);
 }
 
 RepairPlan Judge(const RepairCase& chunk, const Standing& standing) {

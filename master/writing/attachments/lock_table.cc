@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "common/base/mutation.h"
 #include "master/metadata/store/keys.h"
@@ -100,10 +101,7 @@ void RangeLockTable::RemoveOfFile(Batch* batch, InodeId file) {
 }
 
 std::vector<InodeId> RangeLockTable::GuardLocks() const {
-  std::vector<InodeId> locks;
-  locks.reserve(under_lock_.size());
-  for (const auto& [lock, keys] : under_lock_) locks.push_back(lock);
-  return locks;
+  return std::ranges::to<std::vector>(std::views::keys(under_lock_));
 }
 
 bool RangeLockTable::RemoveUnder(Batch* batch, InodeId lock, uint64_t except_generation) {

@@ -25,9 +25,8 @@ std::unexpected<Error> StaleLock(const proto::Sequencer& lock, std::string_view 
 Result<std::string> WhyLockHasEnded(const Namespace& names, const SessionTable& sessions,
                                     const proto::Sequencer& lock) {
   const InodeId inode(lock.inode());
-  const auto file = names.Get(inode);
-  if (!file && file.error().code == Code::kNotFound) return "the file is gone";
-  if (!file) return Fail(file.error());
+  PICKET_ASSIGN(file, names.Find(inode));
+  if (!file) return "the file is gone";
   if (file->inode.generation() != lock.generation() && !PICKET_MUTANT(sequencer_generation)) {
     return "a newer generation fenced it";
   }

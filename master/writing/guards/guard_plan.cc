@@ -187,6 +187,18 @@ Status NoteGuardChain(const Namespace& names, InodeId id, google::protobuf::Repe
 
 }  // namespace
 
+Status CheckOwnsDirectory(const Namespace& names, const proto::Caller& caller, const Resolved& at,
+                          std::string_view what) {
+  PICKET_TRY(at.CheckExists());
+  const Entry& directory = *at.target_or_null();
+  if (!directory.is_directory()) return Fail(Code::kNotDirectory, at.path.Quoted() + " is not a directory");
+  if (IsSuperuser(names.superusers(), caller) || directory.inode.owner() == caller.user()) return {};
+  return Fail(Error(Code::kPermissionDenied, fmt::format("user {} does not own {}, and may not {}",
+                                                         Quoted(caller.user()), at.path.Quoted(), what))
+                  .WithDetail(ErrorDetail::kNotOwner)
+                  .WithNextStep("ask its owner or a superuser"));
+}
+
 Result<record::Guard> NewGuardRow(const Namespace& names, const proto::Caller& caller, InodeId directory,
                                   InodeId lock) {
   record::Guard row;

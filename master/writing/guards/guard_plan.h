@@ -14,6 +14,10 @@ struct GuardPlan {
   bool is_new = true;
 };
 
+// The target must be a directory that the caller owns, unless that is a superuser. `what` goes on behind "may not".
+Status CheckOwnsDirectory(const Namespace& names, const proto::Caller& caller, const Resolved& at,
+                          std::string_view what);
+
 // A missing lock file is reported after everything else, so that a client creates it only for a guard that can be set.
 Result<GuardPlan> PlanGuard(const Namespace& names, const SessionTable& sessions, const proto::GuardRequest& request);
 

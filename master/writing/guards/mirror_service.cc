@@ -14,6 +14,7 @@
 #include "master/metadata/namespace/guards/dormancy.h"
 #include "master/metadata/store/keys.h"
 #include "master/writing/files/trash.h"
+#include "master/writing/guards/guard_plan.h"
 
 namespace picket {
 namespace {
@@ -166,15 +167,8 @@ Task<Result<proto::MirrorResponse>> MirrorService::List(MirrorRequest request) c
 Result<proto::MirrorResponse> MirrorService::Change(const Keys& obsolete, const MirrorRequest& request, Batch* batch) {
   const proto::Caller& caller = request.caller();
   PICKET_ASSIGN(at, names_.Resolve(&caller, request.path(), Purpose::kExempt));
-  PICKET_TRY(at.CheckExists());
+  PICKET_TRY(CheckOwnsDirectory(names_, caller, at, "manage its mirrors"));
   const Entry& directory = *at.target_or_null();
-  if (!directory.is_directory()) return Fail(Code::kNotDirectory, at.path.Quoted() + " is not a directory");
-  if (!IsSuperuser(names_.superusers(), caller) && directory.inode.owner() != caller.user()) {
-    return Fail(Error(Code::kPermissionDenied, fmt::format("user {} does not own {}, and may not manage its mirrors",
-                                                           Quoted(caller.user()), at.path.Quoted()))
-                    .WithDetail(ErrorDetail::kNotOwner)
-                    .WithNextStep("ask its owner or a superuser"));
-  }
   PICKET_ASSIGN(rows, Load(keys::Mirror(directory.id)));
   PICKET_TRY(FollowRole(request, at, batch));
   if (request.action() == MirrorRequest::FORGET) {

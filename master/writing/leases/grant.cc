@@ -24,12 +24,6 @@ constexpr Nanos kRegistrationLimit = 4s;
 
 bool Contains(const std::vector<ServerId>& servers, ServerId id) { return std::ranges::find(servers, id) != servers.end(); }
 
-std::string Names(const std::vector<ServerId>& servers) {
-  std::string out;
-  for (ServerId id : servers) out += (out.empty() ? "" : ", ") + ToString(id);
-  return out;
-}
-
 Error CannotBeWritten(ChunkId chunk, const std::string& why) {
   return Error(Code::kIntegrity, "chunk " + ToString(chunk) + " is damaged and cannot be changed: " + why)
       .WithNextStep("mend it with 'picket chunk mend'; see 'picket explain " + ToString(chunk) + "'");
@@ -105,7 +99,7 @@ Task<Result<proto::WriteGrant>> Granter::Grant(Ask ask) {
   CarryOnMove(work);
   const std::string chunk = ToString(work->ask.writer.chunk);
   PICKET_LOG(env_, kInfo, "chunk {}: a grant for {}, failed: {} ({})", chunk, ToString(work->ask.writer.holder),
-             work->ask.failed.empty() ? "none" : Names(work->ask.failed), work->ask.reason);
+             work->ask.failed.empty() ? "none" : ListOfServers(work->ask.failed), work->ask.reason);
   if (work->ask.reopen && !locations_.AnyCorrupt(work->ask.writer.chunk, Version())) {
     PICKET_CO_TRY(options_.check_not_lost(work->ask.writer.chunk));
   }
@@ -131,7 +125,7 @@ Task<Result<proto::WriteGrant>> Granter::Grant(Ask ask) {
   }
   Error error(Code::kUnavailable, "chunk " + chunk +
                                       ": cannot set up a write pipeline, because these chunkservers keep failing: " +
-                                      Names(work->LeftOut()));
+                                      ListOfServers(work->LeftOut()));
   error.retry_after_ms = 1000;
   co_return Fail(std::move(error));
 }
@@ -456,7 +450,7 @@ Task<Status> Granter::Stop(Attempt attempt, GrantPlan plan) {
 Error Granter::WaitingFor(const Attempt& attempt, const std::vector<ServerId>& servers, const std::string& why,
                           Nanos retry_after) const {
   Error error(Code::kWaitingFor,
-              "chunk " + ToString(attempt.writer.chunk) + " is waiting for chunkserver " + Names(servers) + ": " + why);
+              "chunk " + ToString(attempt.writer.chunk) + " is waiting for chunkserver " + ListOfServers(servers) + ": " + why);
   if (!servers.empty()) error.server = servers[0].value;
   error.retry_after_ms = static_cast<uint32_t>(retry_after / 1ms);
   return error;

@@ -21,17 +21,6 @@
 namespace picket {
 namespace {
 
-Status CheckOwnsCopied(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
-  PICKET_TRY(at.CheckExists());
-  const Entry& directory = *at.target_or_null();
-  if (!directory.is_directory()) return Fail(Code::kNotDirectory, at.path.Quoted() + " is not a directory");
-  if (IsSuperuser(names.superusers(), caller) || directory.inode.owner() == caller.user()) return {};
-  return Fail(Error(Code::kPermissionDenied, fmt::format("user {} does not own {}, and may not change its settings",
-                                                         Quoted(caller.user()), at.path.Quoted()))
-                  .WithDetail(ErrorDetail::kNotOwner)
-                  .WithNextStep("ask its owner or a superuser"));
-}
-
 // An outage or a restart must not lower the factors of a copy, so servers that have not registered count too.
 uint32_t MaxReplicationOf(ServerTable& servers) {
   std::set<ServerId> staying;
@@ -108,7 +97,7 @@ Result<proto::MirrorResponse> DormantSettings::Get(const Request& request) const
 Result<proto::MirrorResponse> DormantSettings::Change(const Request& request, Batch* batch) {
   const proto::Caller& caller = request.caller();
   PICKET_ASSIGN(at, names_.Resolve(&caller, request.path(), Purpose::kExempt));
-  PICKET_TRY(CheckOwnsCopied(names_, caller, at));
+  PICKET_TRY(CheckOwnsDirectory(names_, caller, at, "change its settings"));
   Entry entry = *at.target_or_null();
   const Request::Action action = request.action();
   if (action <= Request::ACTIVATE) {
