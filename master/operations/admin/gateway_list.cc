@@ -58,10 +58,7 @@ Status GatewayList::Load() {
 
 void GatewayList::Register(RpcServer* server) {
   server->Handle<proto::GATEWAYS>([this](auto request, Mono) { return Answer(std::move(request)); });
-  server->Handle<proto::FORGET_GATEWAY>([this](auto request, Mono) {
-    return changes_.Run<proto::ForgetGatewayRequest, proto::ForgetGatewayResponse>(
-        std::move(request), proto::FORGET_GATEWAY, std::bind_front(&GatewayList::Forget, this));
-  });
+  changes_.Register<proto::FORGET_GATEWAY, &GatewayList::Forget>(server, this);
 }
 
 Status GatewayList::Announce(const proto::GatewaysRequest& request) {

@@ -57,18 +57,9 @@ void ApplyQuota(const record::Quota& quota, QuotaUse use, proto::StatFileSystemR
 }  // namespace
 
 void LinkService::Register(RpcServer* server) {
-  server->Handle<proto::MAKE_NODE>([this](auto request, Mono) {
-    return changes_.Run<proto::MakeNodeRequest, proto::NewNameResponse>(
-        std::move(request), proto::MAKE_NODE, [this](const auto& r, Batch* batch) { return MakeNode(r, batch); });
-  });
-  server->Handle<proto::LINK>([this](auto request, Mono) {
-    return changes_.Run<proto::LinkRequest, proto::NewNameResponse>(
-        std::move(request), proto::LINK, [this](const auto& r, Batch* batch) { return Link(r, batch); });
-  });
-  server->Handle<proto::RELEASE_KEPT>([this](auto request, Mono) {
-    return changes_.Run<proto::ReleaseKeptRequest, proto::ReleaseResponse>(
-        std::move(request), proto::RELEASE_KEPT, [this](const auto& r, Batch* batch) { return ReleaseKept(r, batch); });
-  });
+  changes_.Register<proto::MAKE_NODE, &LinkService::MakeNode>(server, this);
+  changes_.Register<proto::LINK, &LinkService::Link>(server, this);
+  changes_.Register<proto::RELEASE_KEPT, &LinkService::ReleaseKept>(server, this);
   server->Handle<proto::STAT_FILE_SYSTEM>([this](auto request, Mono) { return StatFileSystem(std::move(request)); });
 }
 

@@ -58,15 +58,8 @@ void StreamService::Register(RpcServer* server) {
   server->Handle<proto::FIND_STREAM>([this](auto request, Mono) { return Find(std::move(request)); });
   server->Handle<proto::TAKE_OVER>(
       [this](auto request, Mono deadline) { return TakeOver(std::move(request), deadline); });
-  server->Handle<proto::PUBLISH_LENGTH>([this](auto request, Mono) {
-    return changes_.Run<proto::PublishLengthRequest, proto::StreamState>(
-        std::move(request), proto::PUBLISH_LENGTH,
-        [this](const auto& r, Batch* batch) { return PublishLength(r, batch); });
-  });
-  server->Handle<proto::CLOSE_STREAM>([this](auto request, Mono) {
-    return changes_.Run<proto::CloseStreamRequest, proto::CloseResponse>(
-        std::move(request), proto::CLOSE_STREAM, [this](const auto& r, Batch* batch) { return Close(r, batch); });
-  });
+  changes_.Register<proto::PUBLISH_LENGTH, &StreamService::PublishLength>(server, this);
+  changes_.Register<proto::CLOSE_STREAM, &StreamService::Close>(server, this);
   server->Handle<proto::RENEW_HOLDER>([this](auto request, Mono) { return Renew(std::move(request)); });
 }
 
