@@ -27,7 +27,7 @@ class BackupSchedule {
         serving_(serving),
         secret_(secret),
         leave_free_bytes_(2 * disk_reserve),
-        status_{.options = options, .running = !options.dir.empty()} {}
+        status_{.options = options} {}
 
   // Adds none unless a directory is set.
   void AddTasks(TaskRunner* tasks);
