@@ -1,8 +1,6 @@
 // The command lines of `picket-master restore` and `restore-cluster`.
 #pragma once
 
-#include <string>
-
 #include "common/daemon/daemon.h"
 #include "common/obs/config.h"
 #include "master/program/etcd_settings.h"

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <optional>
-#include <utility>
 
 #include "common/identity/cluster_secret.h"
 #include "common/rpc/client.h"

@@ -1,6 +1,5 @@
 #include "master/chunks/state/replica_table.h"
 
-#include <algorithm>
 #include <boost/container/small_vector.hpp>
 
 namespace picket {

@@ -1,8 +1,5 @@
 #include "master/metadata/database/deferred_env.h"
 
-#include <algorithm>
-#include <string_view>
-
 namespace picket {
 
 struct DeferredEnv::NewFile {

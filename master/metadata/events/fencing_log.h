@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "common/base/error.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
 

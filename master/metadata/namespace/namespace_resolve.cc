@@ -1,7 +1,6 @@
 // The part of a Namespace that follows paths. Inodes on the way are read only if their mode matters, or in a snapshot.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <map>
 #include <utility>
 

@@ -14,8 +14,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include "common/obs/metrics.h"
 #include "master/metadata/tasks/task_runner.h"

@@ -10,7 +10,6 @@
 #pragma once
 
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -20,7 +19,6 @@
 #include "master/chunks/servers/orders.h"
 #include "master/chunks/state/chunk_table.h"
 #include "master/chunks/state/chunk_view.h"
-#include "master/metadata/namespace/namespace.h"
 #include "master/metadata/txn/serving.h"
 #include "master/operations/disaster/adopt_chunks.h"
 #include "master/upkeep/coding/fragment_builder.h"

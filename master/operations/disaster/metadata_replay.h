@@ -2,7 +2,6 @@
 // Where one server's log is damaged or ends, another's goes on.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 

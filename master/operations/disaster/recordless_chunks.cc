@@ -1,6 +1,5 @@
 #include "master/operations/disaster/recordless_chunks.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace picket {

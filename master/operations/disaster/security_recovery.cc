@@ -1,6 +1,5 @@
 #include "master/operations/disaster/security_recovery.h"
 
-#include <string>
 #include <utility>
 
 #include "common/base/mutation.h"

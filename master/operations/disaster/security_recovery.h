@@ -13,7 +13,6 @@
 
 #include <optional>
 #include <set>
-#include <vector>
 
 #include "common/identity/cluster_secret.h"
 #include "master/chunks/servers/known_servers.h"

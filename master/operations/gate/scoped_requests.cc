@@ -1,7 +1,5 @@
 #include "master/operations/gate/scoped_requests.h"
 
-#include <algorithm>
-
 #include "common/base/mutation.h"
 #include "common/base/object_names.h"
 #include "master/metadata/namespace/bucket_settings.h"

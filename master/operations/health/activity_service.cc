@@ -6,7 +6,6 @@
 
 #include "common/base/printable.h"
 #include "common/env/step_pacer.h"
-#include "common/identity/server_proof.h"
 #include "common/rpc/methods.h"
 #include "common/rpc/user_load.h"
 #include "master/chunks/servers/cluster_space.h"

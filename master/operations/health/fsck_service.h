@@ -14,7 +14,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "common/env/env.h"
 #include "common/rpc/server.h"

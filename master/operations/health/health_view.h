@@ -3,7 +3,6 @@
 // Runs on the master's executor.
 #pragma once
 
-#include <map>
 #include <set>
 #include <string>
 #include <vector>

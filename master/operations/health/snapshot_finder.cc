@@ -1,6 +1,5 @@
 #include "master/operations/health/snapshot_finder.h"
 
-#include <algorithm>
 #include <optional>
 #include <set>
 #include <utility>

@@ -7,7 +7,6 @@
 
 #include "common/base/hex.h"
 #include "common/base/mutation.h"
-#include "common/base/printable.h"
 #include "master/metadata/store/keys.h"
 #include "master/operations/security/security_admin.h"
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
-#include "common/obs/log.h"
 #include "common/security/certificate_start.h"
 #include "master/metadata/database/meta_database.h"
 #include "master/operations/security/ca_trial.h"

@@ -2,8 +2,6 @@
 // keeps the census recent, from which some of the figures come. Runs on the master's executor.
 #pragma once
 
-#include <utility>
-
 #include "master/metadata/tasks/task_runner.h"
 #include "master/operations/health/chunk_census.h"
 #include "master/upkeep/coding/conversion_status.h"

@@ -1,7 +1,5 @@
 #include "master/operations/watch/name_promises.h"
 
-#include <utility>
-
 namespace picket {
 
 NamePromises::Promise& NamePromises::Grant(const KeyView& key, Kind kind) {

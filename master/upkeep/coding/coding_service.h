@@ -9,7 +9,6 @@
 #include "master/metadata/namespace/namespace.h"
 #include "master/metadata/txn/change.h"
 #include "master/upkeep/coding/policy_walker.h"
-#include "master/writing/files/coding_policy.h"
 #include "master/writing/files/open_files.h"
 #include "proto/coding.pb.h"
 

@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "common/obs/log.h"
 #include "master/metadata/namespace/tree_walk.h"
 #include "master/metadata/store/keys.h"
 

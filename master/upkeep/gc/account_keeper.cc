@@ -1,11 +1,8 @@
 #include "master/upkeep/gc/account_keeper.h"
 
-#include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "common/base/mutation.h"
-#include "common/obs/log.h"
 #include "master/writing/files/trash.h"
 
 namespace picket {

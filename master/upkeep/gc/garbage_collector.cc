@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
-#include "common/obs/log.h"
 
 namespace picket {
 namespace {

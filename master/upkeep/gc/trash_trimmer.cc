@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
-#include "common/obs/log.h"
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/namespace/tree_rows.h"
 #include "master/metadata/store/keys.h"

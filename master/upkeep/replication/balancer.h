@@ -9,7 +9,6 @@
 // Runs on the master's executor.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>

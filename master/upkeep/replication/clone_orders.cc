@@ -1,6 +1,5 @@
 #include "master/upkeep/replication/clone_orders.h"
 
-#include <algorithm>
 #include <span>
 
 #include "common/base/block.h"

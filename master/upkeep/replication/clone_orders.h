@@ -11,7 +11,6 @@
 
 #include <functional>
 #include <map>
-#include <string>
 
 #include "common/env/env.h"
 #include "master/chunks/servers/orders.h"

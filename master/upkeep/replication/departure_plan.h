@@ -8,7 +8,6 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "common/base/ids.h"
 #include "master/upkeep/replication/repair_plan.h"

@@ -14,7 +14,6 @@
 // 7. A fragment on a server in maintenance is left alone while k + 1 others are available.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "master/upkeep/replication/repair_plan.h"

@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "common/base/mutation.h"
-#include "common/obs/log.h"
 
 namespace picket {
 

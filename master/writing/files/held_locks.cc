@@ -6,7 +6,6 @@
 
 #include "common/base/inode_path.h"
 #include "common/base/mutation.h"
-#include "common/base/printable.h"
 #include "common/identity/sequencer_text.h"
 #include "master/writing/files/trash.h"
 

@@ -2,7 +2,6 @@
 // executor.
 #pragma once
 
-#include <string_view>
 #include <vector>
 
 #include "master/metadata/namespace/namespace.h"

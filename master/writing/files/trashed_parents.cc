@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <set>
-#include <utility>
 
 #include "common/base/mutation.h"
 #include "master/metadata/namespace/access/access.h"

@@ -2,9 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <utility>
-
 #include "common/base/volume_paths.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/set_id.h"

@@ -2,9 +2,7 @@
 // master's executor.
 #pragma once
 
-#include <functional>
 #include <string>
-#include <utility>
 
 #include "master/metadata/tasks/task_runner.h"
 #include "master/writing/files/deletion_audit.h"

@@ -5,7 +5,6 @@
 // Runs on the master's executor.
 #pragma once
 
-#include <optional>
 #include <vector>
 
 #include "common/rpc/server.h"

@@ -8,7 +8,6 @@
 
 #include <map>
 #include <string>
-#include <vector>
 
 #include "common/rpc/server.h"
 #include "master/metadata/namespace/namespace.h"

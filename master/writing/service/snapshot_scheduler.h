@@ -8,10 +8,7 @@
 // Runs on the master's executor.
 #pragma once
 
-#include <functional>
 #include <map>
-#include <string>
-#include <vector>
 
 #include "master/metadata/tasks/task_runner.h"
 #include "master/writing/service/snapshot_service.h"

@@ -17,7 +17,6 @@
 // Runs on the master's executor.
 #pragma once
 
-#include <memory>
 #include <map>
 #include <optional>
 #include <string>

@@ -13,7 +13,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <vector>
 
 #include "common/env/sync.h"
 #include "common/rpc/client.h"
