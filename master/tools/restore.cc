@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <functional>
+#include <memory>
 
 #include "common/identity/cluster_secret.h"
 #include "common/identity/data_dir.h"

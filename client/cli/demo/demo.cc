@@ -1,3 +1,5 @@
+#include <memory>
+
 #include "client/cli/demo/scenes.h"
 #include "client/cli/demo/stage.h"
 #include "client/cli/demo/story.h"

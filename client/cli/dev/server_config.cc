@@ -1,5 +1,7 @@
 #include "client/cli/dev/server_config.h"
 
+#include <fmt/format.h>
+
 #include <toml++/toml.h>
 
 #include <sstream>

@@ -1,6 +1,8 @@
 // getfattr and setfattr, as hdfs has them.
 #include <fmt/format.h>
 
+#include <optional>
+
 #include "client/cli/fs/value_text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"

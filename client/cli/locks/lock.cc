@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <optional>
 
 #include "client/blocking/settings.h"
 #include "client/cli/locks/job_mount.h"

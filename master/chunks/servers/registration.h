@@ -25,6 +25,7 @@
 #include "master/chunks/servers/server_table.h"
 #include "master/chunks/servers/token_keys.h"
 #include "master/metadata/store/meta_store.h"
+#include "master/metadata/txn/history.h"
 #include "master/metadata/txn/serving.h"
 #include "proto/chunkserver_master.pb.h"
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <map>
 
 #include "common/base/check.h"
 #include "common/base/mutation.h"

@@ -1,5 +1,7 @@
 #include "master/metadata/tasks/metadata_scrubber.h"
 
+#include <fmt/format.h>
+
 #include <memory>
 
 #include "common/base/coding.h"

@@ -6,6 +6,7 @@
 
 #include "common/base/ids.h"
 #include "common/base/mutation.h"
+#include "common/obs/log.h"
 #include "common/rpc/error_proto.h"
 #include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/error.h"
+#include "common/base/mutation.h"
 #include "common/env/env.h"
 #include "common/rpc/methods.h"
 #include "master/metadata/store/meta_store.h"
@@ -115,12 +116,12 @@ class Changes {
     if (!response.ParseFromString(*answer)) co_return Fail(Code::kCorrupt, "the remembered answer does not parse");
     co_return response;
   }
-  // Serves the method with Run and `Function`, a member of `service`. This object must outlive the requests.
+  // Serves the method with Run and `Function`, a function of `service`. This object must outlive the requests.
   template <proto::Method M, auto Function>
   void Register(auto* server, auto* service) const {
     using Request = typename proto::Messages<M>::Request;
     using Response = typename proto::Messages<M>::Response;
-    const auto change = [service](const Request& r, Batch* batch) { return (service->*Function)(r, batch); };
+    const auto change = [service](const Request& request, Batch* batch) { return (service->*Function)(request, batch); };
     server->template Handle<M>(
         [this, change](Request request, Mono) { return Run<Request, Response>(std::move(request), M, change); });
   }

@@ -1,8 +1,10 @@
 #include "master/operations/admin/quarantine_service.h"
 
+#include <algorithm>
 #include <set>
 
 #include "common/env/step_pacer.h"
+#include "common/obs/log.h"
 #include "common/rpc/release_rule.h"
 #include "master/chunks/state/consent.h"
 #include "master/metadata/namespace/access/access.h"

@@ -15,10 +15,12 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <map>
 #include <vector>
 
 #include "common/env/env.h"
 #include "common/rpc/server.h"
+#include "master/chunks/servers/lease_table.h"
 #include "master/chunks/servers/registration.h"
 #include "master/chunks/servers/server_table.h"
 #include "master/chunks/state/chunk_table.h"

@@ -3,6 +3,7 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>

@@ -1,5 +1,6 @@
 #include "master/operations/health/snapshot_finder.h"
 
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <utility>

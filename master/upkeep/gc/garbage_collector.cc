@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "common/obs/log.h"
 
 namespace picket {
 namespace {

@@ -4,6 +4,7 @@
 
 #include "common/base/rows_touched.h"
 #include "common/env/cache_misses.h"
+#include "common/obs/log.h"
 #include "master/metadata/namespace/guards/dormancy.h"
 #include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"

@@ -3,6 +3,7 @@
 #include "common/base/mutation.h"
 #include "common/base/rows_touched.h"
 #include "common/env/cache_misses.h"
+#include "common/obs/log.h"
 #include "master/metadata/namespace/snapshots/snapshot_replication.h"
 #include "master/metadata/store/keys.h"
 

@@ -9,6 +9,7 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>

@@ -1,5 +1,6 @@
 #include "master/upkeep/replication/clone_orders.h"
 
+#include <algorithm>
 #include <span>
 
 #include "common/base/block.h"

@@ -11,6 +11,7 @@
 
 #include <functional>
 #include <map>
+#include <string>
 
 #include "common/env/env.h"
 #include "master/chunks/servers/orders.h"

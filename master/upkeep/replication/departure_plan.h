@@ -8,6 +8,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "common/base/ids.h"
 #include "master/upkeep/replication/repair_plan.h"

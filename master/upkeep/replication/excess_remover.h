@@ -12,6 +12,7 @@
 // one. Which one goes is the plan's matter (repair_plan.h). Runs on the master's executor.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>

@@ -16,6 +16,7 @@
 #include "master/chunks/servers/server_table.h"
 #include "master/chunks/state/chunk_table.h"
 #include "master/metadata/tasks/task_runner.h"
+#include "master/metadata/txn/serving.h"
 #include "master/writing/files/session_table.h"
 #include "master/writing/leases/grant.h"
 #include "master/writing/leases/standing_grant.h"

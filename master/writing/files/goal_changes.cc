@@ -1,6 +1,9 @@
 #include "master/writing/files/goal_changes.h"
 
+#include <vector>
+
 #include "common/base/mutation.h"
+#include "common/obs/log.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {

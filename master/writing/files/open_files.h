@@ -11,6 +11,7 @@
 // Runs on the master's executor; every change goes into the caller's batch (namespace.h, 3).
 #pragma once
 
+#include <utility>
 #include <vector>
 
 #include "master/metadata/namespace/conditions.h"

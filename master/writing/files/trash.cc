@@ -7,6 +7,7 @@
 #include "common/base/mutation.h"
 #include "common/base/rows_touched.h"
 #include "common/env/cache_misses.h"
+#include "common/obs/log.h"
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/namespace/tree_rows.h"
 #include "master/metadata/store/age_clock.h"

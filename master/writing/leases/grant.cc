@@ -450,8 +450,7 @@ Task<Status> Granter::Stop(Attempt attempt, GrantPlan plan) {
 Error Granter::WaitingFor(const Attempt& attempt, const std::vector<ServerId>& servers, const std::string& why,
                           Nanos retry_after) const {
   Error error(Code::kWaitingFor,
-              "chunk " + ToString(attempt.writer.chunk) + " is waiting for chunkserver " + ListOfServers(servers) +
-                  ": " + why);
+              "chunk " + ToString(attempt.writer.chunk) + " is waiting for chunkserver " + ListOfServers(servers) + ": " + why);
   if (!servers.empty()) error.server = servers[0].value;
   error.retry_after_ms = static_cast<uint32_t>(retry_after / 1ms);
   return error;

@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/block.h"
 #include "common/base/ids.h"
 #include "master/chunks/servers/server_table.h"
 #include "master/writing/leases/common_prefix.h"

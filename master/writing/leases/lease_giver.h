@@ -2,6 +2,8 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <vector>
+
 #include "common/env/env.h"
 #include "master/chunks/servers/lease_table.h"
 #include "master/chunks/servers/orders.h"

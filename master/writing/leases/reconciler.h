@@ -13,6 +13,7 @@
 
 #include "common/env/env.h"
 #include "master/chunks/servers/orders.h"
+#include "master/chunks/servers/placement.h"
 #include "master/chunks/servers/server_table.h"
 #include "master/writing/leases/attempt.h"
 #include "master/writing/leases/grant_plan.h"

@@ -5,6 +5,7 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "common/rpc/server.h"

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
@@ -16,6 +17,7 @@
 #include "master/metadata/namespace/quota/quota_limits.h"
 #include "master/writing/files/describe_holder.h"
 #include "master/writing/files/file_limits.h"
+#include "master/writing/files/session_access.h"
 
 namespace picket {
 namespace {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <utility>
+#include <vector>
 
 #include "common/base/rows_touched.h"
 #include "common/env/step_pacer.h"

@@ -8,6 +8,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "common/rpc/server.h"
 #include "master/metadata/namespace/namespace.h"

@@ -17,6 +17,7 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <memory>
 #include <map>
 #include <optional>
 #include <string>
