@@ -1,4 +1,4 @@
-# The command line client: one file per command, on the public library only.
+# The command line client: one file per command.
 file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER cli_sources EXCLUDE REGEX "/main\\.cc$")
 find_package(ZLIB REQUIRED)

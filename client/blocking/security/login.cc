@@ -292,7 +292,7 @@ picket::Result<std::string> ChooseForLogout(const Options& options, std::string_
 
 Result<Identity> WhoAmI(const Options& options) {
   PICKET_ASSIGN(loop, Published(StartClient(options, Contact::kMaster)));
-  return CallOrStop<Identity>(*loop, [&](FileSystem& files) { return AskWhoAmI(&files, loop->keeper(); }));
+  return CallOrStop<Identity>(*loop, [&](FileSystem& files) { return AskWhoAmI(&files, loop->keeper()); });
 }
 
 Result<Identity> Login(const LoginOptions& options) { return Published(ObtainCredentials(options)); }
