@@ -35,18 +35,17 @@ Outcome<std::string> MountProgramPath() {
 
 Outcome<> CheckMountOptions(const std::vector<std::string>& options) {
   if (options.empty()) return {};
-  const auto program = MountProgramPath();
-  PICKET_TRY(program);
+  PICKET_ASSIGN(program, MountProgramPath());
   const std::string joined = fmt::format("{},grant=any", fmt::join(options, ","));
   const std::string source = ":" + VolumeDataPath("any");
   // With -f, it only reads its arguments.
-  const std::vector<std::string> args{*program, "-f", "-o", joined, source, "/any"};
+  const std::vector<std::string> args{program, "-f", "-o", joined, source, "/any"};
   std::array<int, 2> ends{};
-  if (::pipe2(ends.data(), O_CLOEXEC | O_NONBLOCK) != 0) return Refuse(posix::ErrnoError(errno, "run", *program));
+  if (::pipe2(ends.data(), O_CLOEXEC | O_NONBLOCK) != 0) return Refuse(posix::ErrnoError(errno, "run", program));
   const posix::UniqueFd output(ends[0]);
   const posix::UniqueFd input(ends[1]);
-  const auto child = posix::SpawnProgram(*program, args, {.errors = input.get()});
-  if (!child) return Refuse(grpc::INTERNAL, posix::ErrnoError(child.error(), "run", *program).message);
+  const auto child = posix::SpawnProgram(program, args, {.errors = input.get()});
+  if (!child) return Refuse(grpc::INTERNAL, posix::ErrnoError(child.error(), "run", program).message);
   const int status = posix::AwaitExitStatus(*child);
   if (status == 0) return {};
   std::string said(kMaxComplaintBytes, '\0');
@@ -55,7 +54,7 @@ Outcome<> CheckMountOptions(const std::vector<std::string>& options) {
   if (WIFEXITED(status) && WEXITSTATUS(status) == kExitOfWrongUsage) {
     return Refuse(grpc::INVALID_ARGUMENT, "no volume can be mounted with these mountOptions: " + said);
   }
-  return Refuse(grpc::INTERNAL, fmt::format("{} has failed to check the mount options: {}", *program, said));
+  return Refuse(grpc::INTERNAL, fmt::format("{} has failed to check the mount options: {}", program, said));
 }
 
 }  // namespace picket::csi

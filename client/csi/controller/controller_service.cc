@@ -10,9 +10,8 @@ namespace picket::csi {
 template <class Translation, class... Messages>
 Calls::Work ControllerService::Bind(Translation translation, Messages*... messages) {
   return [=, this]() -> Outcome<> {
-    const auto picket = connection_.Get();
-    PICKET_TRY(picket);
-    return translation(**picket, *messages...);
+    PICKET_ASSIGN(picket, connection_.Get());
+    return translation(*picket, *messages...);
   };
 }
 

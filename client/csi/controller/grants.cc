@@ -48,44 +48,41 @@ std::string Subject(const std::string& volume_id, const std::string& node_id) {
 Outcome<> Publish(client::Client& picket, const v1::ControllerPublishVolumeRequest& request,
                   v1::ControllerPublishVolumeResponse& response) {
   PICKET_TRY(Require(!request.node_id().empty(), "the ID of a node"));
-  const auto capability = ParseCapability(request.volume_capability());
-  PICKET_TRY(capability);
-  const bool read_only = request.readonly() || capability->read_only;
+  PICKET_ASSIGN(capability, ParseCapability(request.volume_capability()));
+  const bool read_only = request.readonly() || capability.read_only;
   // A PersistentVolume that was written by hand is first seen here.
   if (const auto after = request.volume_context().find(kFailoverAfterKey); after != request.volume_context().end()) {
     PICKET_TRY(ParseFailoverAfter(after->second));
   }
-  const auto volume = GetReadyVolume(picket, request.volume_id());
-  PICKET_TRY(volume);
+  PICKET_ASSIGN(volume, GetReadyVolume(picket, request.volume_id()));
   const auto node = NodeId::Parse(request.node_id());
   if (!node) {
     return Refuse(grpc::NOT_FOUND, fmt::format("no node of this driver has the ID {}", Abbreviated(request.node_id())));
   }
   std::string& id = (*response.mutable_publish_context())[kGrantKey];
-  const Outcome<> fits = CheckFits(*volume, *capability);
-  for (const client::VolumeGrant& grant : volume->grants) {
+  const Outcome<> fits = CheckFits(volume, capability);
+  for (const client::VolumeGrant& grant : volume.grants) {
     if (NodeOfGrant(grant.id) != node->name || grant.host != node->host) continue;
     id = grant.id;
     if (fits && IsReadOnlyGrant(id) == read_only) return {};
     return Refuse(grpc::ALREADY_EXISTS,
                   fmt::format("the volume {} is attached to the node {} with another access mode; detach it first",
-                              volume->name, node->name));
+                              volume.name, node->name));
   }
   PICKET_TRY(fits);
-  PICKET_TRY(CheckNoOtherNode(*volume, node->name));
-  PICKET_TRY(RevokeGrantsOf(picket, *volume, node->name));  // to a key that the node had before
+  PICKET_TRY(CheckNoOtherNode(volume, node->name));
+  PICKET_TRY(RevokeGrantsOf(picket, volume, node->name));  // to a key that the node had before
   std::random_device random;
   id = GrantId(node->name, std::uniform_int_distribution<uint64_t>()(random), read_only);
-  PICKET_TRY(picket.GrantVolume(volume->name, node->host, id));
+  PICKET_TRY(picket.GrantVolume(volume.name, node->host, id));
   return {};
 }
 
 Outcome<> Unpublish(client::Client& picket, const v1::ControllerUnpublishVolumeRequest& request) {
-  const auto volume = FindVolume(picket, request.volume_id());
-  PICKET_TRY(volume);
+  PICKET_ASSIGN(volume, FindVolume(picket, request.volume_id()));
   const auto node = NodeId::Parse(request.node_id());
-  if (!*volume || (!node && !request.node_id().empty())) return {};
-  return RevokeGrantsOf(picket, **volume, node ? node->name : "");
+  if (!volume || (!node && !request.node_id().empty())) return {};
+  return RevokeGrantsOf(picket, *volume, node ? node->name : "");
 }
 
 }  // namespace picket::csi::grants

@@ -22,9 +22,8 @@ Outcome<std::optional<client::Volume>> FindVolume(client::Client& picket, const 
 }
 
 Outcome<client::Volume> GetReadyVolume(client::Client& picket, const std::string& id) {
-  auto found = FindVolume(picket, id);
-  PICKET_TRY(found);
-  if (*found && (*found)->state == client::VolumeState::kReady) return std::move(**found);
+  PICKET_ASSIGN(found, FindVolume(picket, id));
+  if (found && found->state == client::VolumeState::kReady) return std::move(*found);
   return Refuse(grpc::NOT_FOUND, fmt::format("Picket has no volume {}; see: picket volume ls --all", Abbreviated(id)));
 }
 

@@ -16,23 +16,20 @@ constexpr std::string_view kSizesAttribute = "user.csi.snapshot-sizes";
 }  // namespace
 
 Outcome<SnapshotSizes> SnapshotSizes::Read(client::Client& picket, const std::string& volume) {
-  const auto text = ReadAttribute(picket, volume, kSizesAttribute);
-  PICKET_TRY(text);
+  PICKET_ASSIGN(text, ReadAttribute(picket, volume, kSizesAttribute));
   SnapshotSizes sizes;
-  std::istringstream lines(text->value_or(""));
+  std::istringstream lines(text.value_or(""));
   for (std::pair<int64_t, uint64_t> entry; lines >> entry.first >> entry.second;) sizes.by_time_.insert(entry);
   return sizes;
 }
 
 Outcome<uint64_t> SnapshotSizes::Record(client::Client& picket, const client::Volume& volume, int64_t made_at_ns) {
-  auto sizes = Read(picket, volume.name);
-  PICKET_TRY(sizes);
-  if (const uint64_t known = sizes->Of(made_at_ns); known != 0) return known;
-  const auto present = picket.Snapshots(volume.path);
-  PICKET_TRY(present);
-  std::map<int64_t, uint64_t>& by_time = sizes->by_time_;
+  PICKET_ASSIGN(sizes, Read(picket, volume.name));
+  if (const uint64_t known = sizes.Of(made_at_ns); known != 0) return known;
+  PICKET_ASSIGN(present, picket.Snapshots(volume.path));
+  std::map<int64_t, uint64_t>& by_time = sizes.by_time_;
   std::erase_if(by_time, [&](const auto& entry) {
-    return std::ranges::find(*present, entry.first, &client::Snapshot::made_at_ns) == present->end();
+    return std::ranges::find(present, entry.first, &client::Snapshot::made_at_ns) == present.end();
   });
   while (by_time.size() >= kMaxEntries) by_time.erase(by_time.begin());
   by_time[made_at_ns] = volume.size;

@@ -44,18 +44,15 @@ void DescribeSnapshot(const Taken& taken, uint64_t size, v1::Snapshot* shown) {
 }
 
 Outcome<Taken> TakeUnlessPresent(client::Client& picket, const SnapshotId& id) {
-  const auto all = ReadSnapshots(picket, "");
-  PICKET_TRY(all);
-  if (const auto earlier = all->find(id.ToString()); earlier != all->end()) return earlier->second;
-  for (const auto& [other, taken] : *all) {
+  PICKET_ASSIGN(all, ReadSnapshots(picket, ""));
+  if (const auto earlier = all.find(id.ToString()); earlier != all.end()) return earlier->second;
+  for (const auto& [other, taken] : all) {
     if (taken.id.name == id.name)
       return Refuse(grpc::ALREADY_EXISTS, "another volume has a snapshot of that name: " + other);
   }
-  const auto volume = GetReadyVolume(picket, id.volume);
-  PICKET_TRY(volume);
-  const auto snapshot = picket.TakeSnapshot(volume->path, id.name);
-  PICKET_TRY(snapshot);
-  return Taken{id, snapshot->made_at_ns};
+  PICKET_ASSIGN(volume, GetReadyVolume(picket, id.volume));
+  PICKET_ASSIGN(snapshot, picket.TakeSnapshot(volume.path, id.name));
+  return Taken{id, snapshot.made_at_ns};
 }
 
 }  // namespace
@@ -69,15 +66,12 @@ Outcome<> Create(client::Client& picket, const v1::CreateSnapshotRequest& reques
     return Refuse(grpc::INVALID_ARGUMENT,
                   fmt::format("the VolumeSnapshotClass has the parameter \"{}\", but takes none", Abbreviated(key)));
   }
-  const auto taken = TakeUnlessPresent(picket, {request.source_volume_id(), OwnName(request.name())});
-  PICKET_TRY(taken);
+  PICKET_ASSIGN(taken, TakeUnlessPresent(picket, {request.source_volume_id(), OwnName(request.name())}));
   // Only now, because the volume may have grown until the snapshot was taken.
-  const auto volume = picket.GetVolume(taken->id.volume);
-  PICKET_TRY(volume);
+  PICKET_ASSIGN(volume, picket.GetVolume(taken.id.volume));
   const std::lock_guard lock(sizes_mutex);
-  const auto size = SnapshotSizes::Record(picket, *volume, taken->made_at_ns);
-  PICKET_TRY(size);
-  DescribeSnapshot(*taken, *size, response.mutable_snapshot());
+  PICKET_ASSIGN(size, SnapshotSizes::Record(picket, volume, taken.made_at_ns));
+  DescribeSnapshot(taken, size, response.mutable_snapshot());
   return {};
 }
 
@@ -85,9 +79,8 @@ Outcome<> Delete(client::Client& picket, const v1::DeleteSnapshotRequest& reques
   PICKET_TRY(Require(!request.snapshot_id().empty(), "the ID of a snapshot"));
   const auto id = SnapshotId::Parse(request.snapshot_id());
   if (!id) return {};
-  const auto present = ReadSnapshots(picket, id->volume);
-  PICKET_TRY(present);
-  if (!present->contains(request.snapshot_id())) return {};
+  PICKET_ASSIGN(present, ReadSnapshots(picket, id->volume));
+  if (!present.contains(request.snapshot_id())) return {};
   if (!IsOwnName(id->name)) {
     return Refuse(grpc::FAILED_PRECONDITION,
                   fmt::format("the driver has not taken the snapshot {}; give its VolumeSnapshotContent the deletion "
@@ -100,18 +93,16 @@ Outcome<> Delete(client::Client& picket, const v1::DeleteSnapshotRequest& reques
 }
 
 Outcome<> List(client::Client& picket, const v1::ListSnapshotsRequest& request, v1::ListSnapshotsResponse& response) {
-  const auto page = Page::Parse(request.max_entries(), request.starting_token());
-  PICKET_TRY(page);
+  PICKET_ASSIGN(page, Page::Parse(request.max_entries(), request.starting_token()));
   const std::string& only = request.snapshot_id();
   const auto named = SnapshotId::Parse(only);
   if (!named && !only.empty()) return {};
   const bool of_named = named && request.source_volume_id().empty();
-  const auto all = ReadSnapshots(picket, of_named ? named->volume : request.source_volume_id());
-  PICKET_TRY(all);
+  PICKET_ASSIGN(all, ReadSnapshots(picket, of_named ? named->volume : request.source_volume_id()));
   Outcome<std::optional<client::Volume>> volume;
   Outcome<SnapshotSizes> sizes;
-  for (const auto& [id, taken] : *all) {
-    if (id <= page->after || (named && id != only)) continue;
+  for (const auto& [id, taken] : all) {
+    if (id <= page.after || (named && id != only)) continue;
     if (!*volume || (*volume)->name != taken.id.volume) {
       volume = FindVolume(picket, taken.id.volume);
       PICKET_TRY(volume);
@@ -119,7 +110,7 @@ Outcome<> List(client::Client& picket, const v1::ListSnapshotsRequest& request, 
       sizes = SnapshotSizes::Read(picket, taken.id.volume);
       PICKET_TRY(sizes);
     }
-    if (page->IsFull(response.entries_size())) {
+    if (page.IsFull(response.entries_size())) {
       response.set_next_token(Page::TokenAfter(response.entries().rbegin()->snapshot().snapshot_id()));
       break;
     }
@@ -129,13 +120,11 @@ Outcome<> List(client::Client& picket, const v1::ListSnapshotsRequest& request, 
 }
 
 Outcome<uint64_t> SizeOf(client::Client& picket, const SnapshotId& id) {
-  const auto all = ReadSnapshots(picket, id.volume);
-  PICKET_TRY(all);
-  const auto taken = all->find(id.ToString());
-  if (taken == all->end()) return 0;
-  const auto sizes = SnapshotSizes::Read(picket, id.volume);
-  PICKET_TRY(sizes);
-  return sizes->Of(taken->second.made_at_ns);
+  PICKET_ASSIGN(all, ReadSnapshots(picket, id.volume));
+  const auto taken = all.find(id.ToString());
+  if (taken == all.end()) return 0;
+  PICKET_ASSIGN(sizes, SnapshotSizes::Read(picket, id.volume));
+  return sizes.Of(taken->second.made_at_ns);
 }
 
 }  // namespace picket::csi::snapshots

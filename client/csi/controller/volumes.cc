@@ -57,16 +57,13 @@ Outcome<Order> ParseOrder(const v1::CreateVolumeRequest& request) {
   PICKET_TRY(Require(!request.name().empty(), "a name"));
   PICKET_TRY(Require(!request.volume_capabilities().empty(), "a volume capability"));
   if (!request.mutable_parameters().empty()) return Refuse(grpc::INVALID_ARGUMENT, kNoMutableParameters);
-  const auto range = ParseRange(request.capacity_range());
-  PICKET_TRY(range);
-  const auto parameters = ParseParameters({request.parameters().begin(), request.parameters().end()});
-  PICKET_TRY(parameters);
-  Order order{.name = OwnName(request.name()), .range = *range, .parameters = *parameters};
+  PICKET_ASSIGN(range, ParseRange(request.capacity_range()));
+  PICKET_ASSIGN(parameters, ParseParameters({request.parameters().begin(), request.parameters().end()}));
+  Order order{.name = OwnName(request.name()), .range = range, .parameters = parameters};
   for (const v1::VolumeCapability& given : request.volume_capabilities()) {
-    const auto capability = ParseCapability(given);
-    PICKET_TRY(capability);
-    PICKET_TRY(CheckMountOptions(capability->mount_options));
-    order.shared = order.shared || capability->several_nodes;
+    PICKET_ASSIGN(capability, ParseCapability(given));
+    PICKET_TRY(CheckMountOptions(capability.mount_options));
+    order.shared = order.shared || capability.several_nodes;
   }
   if (!request.has_volume_content_source()) return order;
   const v1::VolumeContentSource& source = request.volume_content_source();
@@ -101,19 +98,17 @@ Outcome<> CheckIsAsOrdered(client::Client& picket, const client::Volume& volume,
   if (!order.range.Contains(volume.size)) return differs(fmt::format("has {} bytes", volume.size));
   if (volume.shared != order.shared) return differs("has another access mode");
   if (!order.source && volume.replication != order.parameters.replication) return differs("has another replication");
-  const auto source = ReadAttribute(picket, volume.name, kCloneSourceAttribute);
-  PICKET_TRY(source);
+  PICKET_ASSIGN(source, ReadAttribute(picket, volume.name, kCloneSourceAttribute));
   // The master itself compares the source of an incomplete clone.
-  if (!*source && order.source && volume.state == VolumeState::kReady) return differs("is no clone");
+  if (!source && order.source && volume.state == VolumeState::kReady) return differs("is no clone");
   // They are missing until a call has succeeded.
-  const auto parameters = ReadAttribute(picket, volume.name, kParametersAttribute);
-  PICKET_TRY(parameters);
+  PICKET_ASSIGN(parameters, ReadAttribute(picket, volume.name, kParametersAttribute));
   // A claim without a source may take over a clone that was made by hand, as it may any other volume.
   const bool same_source =
-      order.source ? *source == CloneSourceText(order.source->volume, order.source->name) : !*parameters;
-  if (*source && !same_source) return differs("is a clone of " + Abbreviated(**source));
-  if (*parameters && **parameters != TextOf(order.parameters)) {
-    return differs("was created with other parameters: " + Abbreviated(**parameters));
+      order.source ? source == CloneSourceText(order.source->volume, order.source->name) : !parameters;
+  if (source && !same_source) return differs("is a clone of " + Abbreviated(*source));
+  if (parameters && *parameters != TextOf(order.parameters)) {
+    return differs("was created with other parameters: " + Abbreviated(*parameters));
   }
   return {};
 }
@@ -139,53 +134,47 @@ Outcome<client::Volume> CloneAsOrdered(client::Client& picket, const Order& orde
     if (from.name.empty()) std::ignore = picket.CloneVolume(from.volume, order.name);
     return *begun;
   }
-  const auto source = FindVolume(picket, from.volume);
-  PICKET_TRY(source);
-  if (!*source || (from.name.empty() && (*source)->state != VolumeState::kReady)) {
+  PICKET_ASSIGN(source, FindVolume(picket, from.volume));
+  if (!source || (from.name.empty() && source->state != VolumeState::kReady)) {
     return Refuse(grpc::NOT_FOUND, fmt::format("Picket has no volume {} to clone", Abbreviated(from.volume)));
   }
   // Whoever has begun it was killed, or is no longer the leader. Otherwise this would wait until its lease has ended.
   if (begun) {
     for (const client::VolumeMount& filler : begun->mounts) PICKET_TRY(picket.RevokeVolume(order.name, filler.id));
   }
-  const Outcome<uint64_t> size = begun ? begun->size : ChooseSizeOfClone(picket, order, **source);
+  const Outcome<uint64_t> size = begun ? begun->size : ChooseSizeOfClone(picket, order, *source);
   PICKET_TRY(size);
   auto clone = picket.CloneVolume(from.volume, order.name, {from.name, *size, order.shared});
   if (clone) return std::move(*clone);
   // A snapshot of unknown size has not fitted, or else a quota above the volumes is used up.
   if (clone.error().kind == client::ErrorKind::kNoSpace && !from.name.empty()) {
-    const auto content = picket.Summarize(fmt::format("{}/.snapshot/{}", (*source)->path, from.name));
+    const auto content = picket.Summarize(fmt::format("{}/.snapshot/{}", source->path, from.name));
     if (content && content->stored_bytes > *size) return TooSmall(from, content->stored_bytes, *size);
   }
   return Refuse(clone.error());
 }
 
 Outcome<client::Volume> MakeAsOrdered(client::Client& picket, const Order& order) {
-  const auto found = FindVolume(picket, order.name);
-  PICKET_TRY(found);
-  if (*found) PICKET_TRY(CheckIsAsOrdered(picket, **found, order));
+  PICKET_ASSIGN(found, FindVolume(picket, order.name));
+  if (found) PICKET_TRY(CheckIsAsOrdered(picket, *found, order));
   if (order.source) {
-    auto clone = CloneAsOrdered(picket, order, *found);
-    if (clone || !*found || clone.error().code != grpc::NOT_FOUND) return clone;
+    auto clone = CloneAsOrdered(picket, order, found);
+    if (clone || !found || clone.error().code != grpc::NOT_FOUND) return clone;
     // Without its source it can never be completed, and after this error nobody would delete it.
-    const auto left = FindVolume(picket, order.name);
-    PICKET_TRY(left);
-    if (*left && (*left)->state == VolumeState::kCloning) PICKET_TRY(picket.RemoveVolume(order.name));
+    PICKET_ASSIGN(left, FindVolume(picket, order.name));
+    if (left && left->state == VolumeState::kCloning) PICKET_TRY(picket.RemoveVolume(order.name));
     return clone;
   }
-  if (*found) return **found;
-  auto created = picket.CreateVolume(
-      order.name, {order.range.Choose(kDefaultVolumeBytes), order.shared, order.parameters.replication});
-  PICKET_TRY(created);
-  return std::move(*created);
+  if (found) return *found;
+  return picket.CreateVolume(order.name,
+                             {order.range.Choose(kDefaultVolumeBytes), order.shared, order.parameters.replication});
 }
 
 // FAILED_PRECONDITION if the volume does not have that capability.
 Outcome<> CheckOffers(const client::Volume& volume, const v1::VolumeCapability& given) {
-  const auto capability = ParseCapability(given, grpc::FAILED_PRECONDITION);
-  PICKET_TRY(capability);
-  Outcome<> offers = CheckFits(volume, *capability);
-  if (offers) offers = CheckMountOptions(capability->mount_options);
+  PICKET_ASSIGN(capability, ParseCapability(given, grpc::FAILED_PRECONDITION));
+  Outcome<> offers = CheckFits(volume, capability);
+  if (offers) offers = CheckMountOptions(capability.mount_options);
   if (!offers && offers.error().code == grpc::INVALID_ARGUMENT) offers.error().code = grpc::FAILED_PRECONDITION;
   return offers;
 }
@@ -198,25 +187,22 @@ void DescribeVolume(const client::Volume& volume, v1::Volume* shown) {
 }  // namespace
 
 Outcome<> Create(client::Client& picket, const v1::CreateVolumeRequest& request, v1::CreateVolumeResponse& response) {
-  const auto order = ParseOrder(request);
-  PICKET_TRY(order);
-  const auto volume = MakeAsOrdered(picket, *order);
-  PICKET_TRY(volume);
-  PICKET_TRY(WriteAttribute(picket, volume->name, kParametersAttribute, TextOf(order->parameters)));
+  PICKET_ASSIGN(order, ParseOrder(request));
+  PICKET_ASSIGN(volume, MakeAsOrdered(picket, order));
+  PICKET_TRY(WriteAttribute(picket, volume.name, kParametersAttribute, TextOf(order.parameters)));
   v1::Volume& shown = *response.mutable_volume();
-  DescribeVolume(*volume, &shown);
-  if (order->source) *shown.mutable_content_source() = request.volume_content_source();
-  if (const std::string& after = order->parameters.failover_after; !after.empty()) {
+  DescribeVolume(volume, &shown);
+  if (order.source) *shown.mutable_content_source() = request.volume_content_source();
+  if (const std::string& after = order.parameters.failover_after; !after.empty()) {
     (*shown.mutable_volume_context())[kFailoverAfterKey] = after;
   }
   return {};
 }
 
 Outcome<> Delete(client::Client& picket, const v1::DeleteVolumeRequest& request) {
-  const auto found = FindVolume(picket, request.volume_id());
-  PICKET_TRY(found);
-  if (!*found || (*found)->state == VolumeState::kRemoved) return {};
-  if (!IsOwnVolume(picket, **found)) {
+  PICKET_ASSIGN(found, FindVolume(picket, request.volume_id()));
+  if (!found || found->state == VolumeState::kRemoved) return {};
+  if (!IsOwnVolume(picket, *found)) {
     return Refuse(grpc::FAILED_PRECONDITION,
                   fmt::format("this driver has not created the volume {0}; give its PersistentVolume the reclaim "
                               "policy Retain, or delete it with: picket volume rm {0}",
@@ -231,42 +217,37 @@ Outcome<> Expand(client::Client& picket, const v1::ControllerExpandVolumeRequest
                  v1::ControllerExpandVolumeResponse& response) {
   const v1::CapacityRange& asked = request.capacity_range();
   PICKET_TRY(Require(asked.required_bytes() != 0 || asked.limit_bytes() != 0, "a capacity"));
-  const auto range = ParseRange(asked);
-  PICKET_TRY(range);
-  const auto volume = GetReadyVolume(picket, request.volume_id());
-  PICKET_TRY(volume);
+  PICKET_ASSIGN(range, ParseRange(asked));
+  PICKET_ASSIGN(volume, GetReadyVolume(picket, request.volume_id()));
   if (request.has_volume_capability()) {
-    const auto capability = ParseCapability(request.volume_capability());
-    PICKET_TRY(capability);
-    PICKET_TRY(CheckFits(*volume, *capability));
+    PICKET_ASSIGN(capability, ParseCapability(request.volume_capability()));
+    PICKET_TRY(CheckFits(volume, capability));
   }
-  if (volume->size > range->most) {
-    return Refuse(grpc::OUT_OF_RANGE, fmt::format("the volume {} has {} bytes already", volume->name, volume->size));
+  if (volume.size > range.most) {
+    return Refuse(grpc::OUT_OF_RANGE, fmt::format("the volume {} has {} bytes already", volume.name, volume.size));
   }
-  if (volume->size < range->least) PICKET_TRY(picket.ResizeVolume(volume->name, range->least));
-  response.set_capacity_bytes(static_cast<int64_t>(std::max(volume->size, range->least)));
+  if (volume.size < range.least) PICKET_TRY(picket.ResizeVolume(volume.name, range.least));
+  response.set_capacity_bytes(static_cast<int64_t>(std::max(volume.size, range.least)));
   return {};
 }
 
 Outcome<> Validate(client::Client& picket, const v1::ValidateVolumeCapabilitiesRequest& request,
                    v1::ValidateVolumeCapabilitiesResponse& response) {
   PICKET_TRY(Require(!request.volume_capabilities().empty(), "a volume capability"));
-  const auto volume = GetReadyVolume(picket, request.volume_id());
-  PICKET_TRY(volume);
-  const auto parameters = ParseParameters({request.parameters().begin(), request.parameters().end()});
-  PICKET_TRY(parameters);
+  PICKET_ASSIGN(volume, GetReadyVolume(picket, request.volume_id()));
+  PICKET_ASSIGN(parameters, ParseParameters({request.parameters().begin(), request.parameters().end()}));
   const auto deny = [&response](const std::string& why) {
     response.set_message(WithValidUtf8(why));
     return Outcome<>();
   };
   for (const v1::VolumeCapability& given : request.volume_capabilities()) {
-    const Outcome<> offers = CheckOffers(*volume, given);
+    const Outcome<> offers = CheckOffers(volume, given);
     if (!offers && offers.error().code == grpc::FAILED_PRECONDITION) return deny(offers.error().message);
     PICKET_TRY(offers);
   }
   if (!request.mutable_parameters().empty()) return deny(kNoMutableParameters);
-  if (parameters->replication != 0 && parameters->replication != volume->replication) {
-    return deny(fmt::format("the volume {} has another replication", volume->name));
+  if (parameters.replication != 0 && parameters.replication != volume.replication) {
+    return deny(fmt::format("the volume {} has another replication", volume.name));
   }
   auto& confirmed = *response.mutable_confirmed();
   *confirmed.mutable_volume_capabilities() = request.volume_capabilities();
@@ -276,14 +257,12 @@ Outcome<> Validate(client::Client& picket, const v1::ValidateVolumeCapabilitiesR
 }
 
 Outcome<> List(client::Client& picket, const v1::ListVolumesRequest& request, v1::ListVolumesResponse& response) {
-  const auto page = Page::Parse(request.max_entries(), request.starting_token());
-  PICKET_TRY(page);
-  for (std::string cursor = page->after;;) {
-    const auto listed = picket.ListVolumes(cursor);
-    PICKET_TRY(listed);
-    for (const client::Volume& volume : listed->volumes) {
+  PICKET_ASSIGN(page, Page::Parse(request.max_entries(), request.starting_token()));
+  for (std::string cursor = page.after;;) {
+    PICKET_ASSIGN(listed, picket.ListVolumes(cursor));
+    for (const client::Volume& volume : listed.volumes) {
       if (volume.state != VolumeState::kReady) continue;
-      if (page->IsFull(response.entries_size())) {
+      if (page.IsFull(response.entries_size())) {
         response.set_next_token(Page::TokenAfter(response.entries().rbegin()->volume().volume_id()));
         return {};
       }
@@ -295,7 +274,7 @@ Outcome<> List(client::Client& picket, const v1::ListVolumesRequest& request, v1
         if (!node.name.empty()) status.add_published_node_ids(node.ToString());
       }
     }
-    cursor = listed->next;
+    cursor = listed.next;
     if (cursor.empty()) return {};
   }
 }

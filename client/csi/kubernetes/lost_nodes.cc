@@ -112,9 +112,8 @@ class LostNodes {
   }
 
   Status Move(const Verdict& group) {
-    const auto is_lost = watch_.IsStillLost(group.node);  // the groups before this one may have taken a while
-    if (!is_lost) return Fail(is_lost.error());
-    return *is_lost ? mover_.Move(group, LossOf(group.node)) : Status();
+    PICKET_ASSIGN(is_lost, watch_.IsStillLost(group.node));  // the groups before this one may have taken a while
+    return is_lost ? mover_.Move(group, LossOf(group.node)) : Status();
   }
 
   Status Explain(const Verdict& group) {

@@ -115,14 +115,12 @@ void MounterService::Stop() {
 
 Outcome<> MounterService::AwaitMount(grpc::ServerContext& context, const mounter::MountRequest& request) {
   Lock lock(mutex_);
-  const auto process = Start(request, lock);
-  PICKET_TRY(process);
-  for (Process& own = **process; !context.IsCancelled(); changed_.wait_for(lock, kCancellationPoll)) {
+  PICKET_ASSIGN(process, Start(request, lock));
+  for (Process& own = *process; !context.IsCancelled(); changed_.wait_for(lock, kCancellationPoll)) {
     if (own.status) return Refuse(CodeOfExit(*own.status), DescribeExit(*own.status, own.last_line));
     if (own.stopping || !own.has_mounted) continue;
-    const auto mount = MountAt(request.directory());
-    PICKET_TRY(mount);
-    if (*mount) return {};
+    PICKET_ASSIGN(mount, MountAt(request.directory()));
+    if (mount) return {};
     AskToStop(&own);
     return Refuse(grpc::UNAVAILABLE, request.directory() + " was unmounted by somebody else, and its mount is ending");
   }

@@ -34,13 +34,11 @@ Outcome<std::string> ResolvePath(const std::string& given, std::string_view fiel
 template <class Request>
 Outcome<Staging::Order> ParseStagingOrder(const Request& request) {
   PICKET_TRY(Require(!request.volume_id().empty(), "the ID of a volume"));
-  const auto capability = ParseCapability(request.volume_capability(), grpc::FAILED_PRECONDITION);
-  PICKET_TRY(capability);
+  PICKET_ASSIGN(capability, ParseCapability(request.volume_capability(), grpc::FAILED_PRECONDITION));
   if (std::same_as<Request, v1::NodePublishVolumeRequest> && request.staging_target_path().empty()) {
     return Refuse(grpc::FAILED_PRECONDITION, "the request lacks a staging path; call NodeStageVolume first");
   }
-  const auto directory = ResolvePath(request.staging_target_path(), "a staging path");
-  PICKET_TRY(directory);
+  PICKET_ASSIGN(directory, ResolvePath(request.staging_target_path(), "a staging path"));
   if (!IsVolumeId(request.volume_id())) {
     return Refuse(grpc::NOT_FOUND, "Picket has no volume " + Abbreviated(request.volume_id()));
   }
@@ -49,16 +47,15 @@ Outcome<Staging::Order> ParseStagingOrder(const Request& request) {
     return Refuse(grpc::FAILED_PRECONDITION,
                   "the controller has not granted the volume to this node; its CSIDriver needs attachRequired: true");
   }
-  return Staging::Order{*directory, request.volume_id(), grant->second, *capability};
+  return Staging::Order{directory, request.volume_id(), grant->second, capability};
 }
 
 // The newest at a target or staging path. Without a path, the newest anywhere.
 Outcome<MountInfo> FindMount(const std::string& volume, const std::string& given) {
   PICKET_TRY(Require(!volume.empty(), "the ID of a volume"));
   const std::string path = ResolvePath(given, "a path").value_or("");
-  const auto mounts = ReadMountTable();
-  PICKET_TRY(mounts);
-  for (const MountInfo& mount : std::views::reverse(*mounts)) {
+  PICKET_ASSIGN(mounts, ReadMountTable());
+  for (const MountInfo& mount : std::views::reverse(mounts)) {
     if (mount.volume != volume) continue;
     if (given.empty() || mount.path == path || std::filesystem::path(mount.path).parent_path() == path) return mount;
   }
@@ -94,20 +91,17 @@ grpc::Status NodeService::NodeGetInfo(Context*, const v1::Empty*, v1::NodeGetInf
 
 grpc::Status NodeService::NodeStageVolume(Context* call, const v1::NodeStageVolumeRequest* request, v1::Empty*) {
   return calls_.Change(__func__, request->volume_id(), [&]() -> Outcome<> {
-    const auto order = ParseStagingOrder(*request);
-    PICKET_TRY(order);
-    const auto staged = staging_.Ensure(*call, *order);
-    PICKET_TRY(staged);
-    return staging_.CheckCapability(*call, *staged, *order, grpc::ALREADY_EXISTS);
+    PICKET_ASSIGN(order, ParseStagingOrder(*request));
+    PICKET_ASSIGN(staged, staging_.Ensure(*call, order));
+    return staging_.CheckCapability(*call, staged, order, grpc::ALREADY_EXISTS);
   });
 }
 
 grpc::Status NodeService::NodeUnstageVolume(Context* call, const v1::NodeUnstageVolumeRequest* request, v1::Empty*) {
   return calls_.Change(__func__, request->volume_id(), [&]() -> Outcome<> {
     PICKET_TRY(Require(!request->volume_id().empty(), "the ID of a volume"));
-    const auto directory = ResolvePath(request->staging_target_path(), "a staging path");
-    PICKET_TRY(directory);
-    return staging_.Clear(*call, *directory, request->volume_id());
+    PICKET_ASSIGN(directory, ResolvePath(request->staging_target_path(), "a staging path"));
+    return staging_.Clear(*call, directory, request->volume_id());
   });
 }
 
@@ -119,9 +113,8 @@ grpc::Status NodeService::NodePublishVolume(Context* call, const v1::NodePublish
 grpc::Status NodeService::NodeUnpublishVolume(Context*, const v1::NodeUnpublishVolumeRequest* request, v1::Empty*) {
   return calls_.Change(__func__, request->target_path(), [&]() -> Outcome<> {
     PICKET_TRY(Require(!request->volume_id().empty(), "the ID of a volume"));
-    const auto target = ResolvePath(request->target_path(), "a target path");
-    PICKET_TRY(target);
-    return targets::Remove(*target, request->volume_id());
+    PICKET_ASSIGN(target, ResolvePath(request->target_path(), "a target path"));
+    return targets::Remove(target, request->volume_id());
   });
 }
 
@@ -137,24 +130,20 @@ grpc::Status NodeService::NodeGetVolumeHealth(Context*, const v1::NodeGetVolumeH
 }
 
 Outcome<> NodeService::Publish(const Context& call, const v1::NodePublishVolumeRequest& request) {
-  const auto target = ResolvePath(request.target_path(), "a target path");
-  PICKET_TRY(target);
-  const auto order = ParseStagingOrder(request);
-  PICKET_TRY(order);
-  const Capability& capability = order->capability;
-  const bool read_only = request.readonly() || capability.read_only || IsReadOnlyGrant(order->grant);
+  PICKET_ASSIGN(target, ResolvePath(request.target_path(), "a target path"));
+  PICKET_ASSIGN(order, ParseStagingOrder(request));
+  const Capability& capability = order.capability;
+  const bool read_only = request.readonly() || capability.read_only || IsReadOnlyGrant(order.grant);
   const Calls::Claim claim(calls_, request.target_path());
   PICKET_TRY(claim.outcome());
-  const auto present = MountAt(*target);
-  PICKET_TRY(present);
-  if (*present) return CheckPublished(call, **present, *order, read_only);
+  PICKET_ASSIGN(present, MountAt(target));
+  if (present) return CheckPublished(call, *present, order, read_only);
   // The kubelet skips NodeStageVolume for a pod that returns to a node which was cut off.
-  const auto staged = staging_.Ensure(call, *order);
-  PICKET_TRY(staged);
-  PICKET_TRY(staging_.CheckCapability(call, *staged, *order, grpc::FAILED_PRECONDITION));
-  if (capability.one_pod) PICKET_TRY(targets::CheckUnused(*staged));
-  if (capability.group && !read_only) PICKET_TRY(targets::GiveToGroup(staged->path, *capability.group));
-  return targets::Bind(*staged, *target, read_only);
+  PICKET_ASSIGN(staged, staging_.Ensure(call, order));
+  PICKET_TRY(staging_.CheckCapability(call, staged, order, grpc::FAILED_PRECONDITION));
+  if (capability.one_pod) PICKET_TRY(targets::CheckUnused(staged));
+  if (capability.group && !read_only) PICKET_TRY(targets::GiveToGroup(staged.path, *capability.group));
+  return targets::Bind(staged, target, read_only);
 }
 
 // A running container would keep the old mount, and one that restarts would not learn of lost writes.
@@ -163,11 +152,10 @@ Outcome<> NodeService::CheckPublished(const Context& call, const MountInfo& targ
   if (target.volume != order.volume || target.read_only != read_only) {
     return Refuse(grpc::ALREADY_EXISTS, target.path + " holds another mount");
   }
-  const auto staged = MountAt(order.directory + "/" + DirectoryOfGrant(order.grant));
-  PICKET_TRY(staged);
+  PICKET_ASSIGN(staged, MountAt(order.directory + "/" + DirectoryOfGrant(order.grant)));
   const MountHealth health = probe_.Ask(target, MountProbe::Depth::kProcess, kStatisticsTimeout);
-  if (*staged && (*staged)->device == target.device && !health.dead()) {
-    return staging_.CheckCapability(call, **staged, order, grpc::ALREADY_EXISTS);
+  if (staged && staged->device == target.device && !health.dead()) {
+    return staging_.CheckCapability(call, *staged, order, grpc::ALREADY_EXISTS);
   }
   return Refuse(grpc::FAILED_PRECONDITION,
                 fmt::format("this pod's mount of {} {}; delete the pod, and its successor gets a new mount",
@@ -176,12 +164,11 @@ Outcome<> NodeService::CheckPublished(const Context& call, const MountInfo& targ
 
 Outcome<> NodeService::Measure(const v1::NodeGetVolumeStatsRequest& request, v1::NodeGetVolumeStatsResponse& response) {
   PICKET_TRY(Require(!request.volume_path().empty(), "a path"));
-  const auto mount = FindMount(request.volume_id(), request.volume_path());
-  PICKET_TRY(mount);
-  const MountHealth health = probe_.Ask(*mount, MountProbe::Depth::kMaster, kStatisticsTimeout);
+  PICKET_ASSIGN(mount, FindMount(request.volume_id(), request.volume_path()));
+  const MountHealth health = probe_.Ask(mount, MountProbe::Depth::kMaster, kStatisticsTimeout);
   if (health.error != 0) {
     return Refuse(health.dead() ? grpc::FAILED_PRECONDITION : grpc::UNAVAILABLE,
-                  fmt::format("the mount of {} {}", mount->volume, health.Describe()));
+                  fmt::format("the mount of {} {}", mount.volume, health.Describe()));
   }
   using Usage = v1::NodeGetVolumeStatsResponse::Usage;
   const struct statfs& space = health.space;

@@ -41,19 +41,18 @@ Outcome<> Staging::AskMounter(const grpc::ServerContext& call, Method method, co
 Outcome<MountInfo> Staging::Ensure(const grpc::ServerContext& call, const Order& order) {
   const std::string path = order.directory + "/" + DirectoryOfGrant(order.grant);
   for (bool is_new = false;; is_new = true) {
-    const auto mount = MountAt(path);
-    PICKET_TRY(mount);
-    if (*mount && (*mount)->volume != order.volume) {
+    PICKET_ASSIGN(mount, MountAt(path));
+    if (mount && mount->volume != order.volume) {
       return Refuse(grpc::ALREADY_EXISTS,
                     fmt::format("{} holds something other than the volume {}", path, order.volume));
     }
-    if (*mount) {
-      const MountHealth health = probe_.Ask(**mount, MountProbe::Depth::kMaster, kConfirmationTimeout);
+    if (mount) {
+      const MountHealth health = probe_.Ask(*mount, MountProbe::Depth::kMaster, kConfirmationTimeout);
       if (health.error == 0) {
         // Only now, because a late call with an old grant must not end the present mount.
         if (const auto cleared = Clear(call, order.directory, order.volume, path); !cleared)
           Log("{}", cleared.error().message);
-        return **mount;
+        return *mount;
       }
       const std::string trouble = fmt::format("the mount of {} {}", order.volume, health.Describe());
       if (is_new || !health.dead()) return Refuse(grpc::UNAVAILABLE, trouble);
@@ -95,9 +94,8 @@ Outcome<> Staging::Clear(const grpc::ServerContext& call, const std::string& dir
     return Refuse(posix::ErrnoError(error.value(), "list", directory));
   }
   for (const std::string& path : paths) {
-    const auto mount = MountAt(path);
-    PICKET_TRY(mount);
-    if (*mount && (*mount)->volume != volume) continue;
+    PICKET_ASSIGN(mount, MountAt(path));
+    if (mount && mount->volume != volume) continue;
     PICKET_TRY(Unmount(call, path));
   }
   return {};

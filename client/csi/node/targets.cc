@@ -38,18 +38,16 @@ Status BindReadOnly(const MountInfo& staged, const std::string& target) {
 
 Outcome<> Bind(const MountInfo& staged, const std::string& target, bool read_only) {
   PICKET_TRY(read_only ? BindReadOnly(staged, target) : BindDirectory(staged.path, target));
-  const auto bound = MountAt(target);
-  PICKET_TRY(bound);
-  if (*bound && (*bound)->device == staged.device) return {};
+  PICKET_ASSIGN(bound, MountAt(target));
+  if (bound && bound->device == staged.device) return {};
   PICKET_TRY(DetachMounts(target));
   return Refuse(grpc::UNAVAILABLE, fmt::format("the mount of {} has ended meanwhile", staged.volume));
 }
 
 Outcome<> Remove(const std::string& target, const std::string& volume) {
-  const auto mount = MountAt(target);
-  PICKET_TRY(mount);
-  if (*mount && !(*mount)->volume.empty() && (*mount)->volume != volume) {
-    return Refuse(grpc::FAILED_PRECONDITION, fmt::format("{} holds another volume, {}", target, (*mount)->volume));
+  PICKET_ASSIGN(mount, MountAt(target));
+  if (mount && !mount->volume.empty() && mount->volume != volume) {
+    return Refuse(grpc::FAILED_PRECONDITION, fmt::format("{} holds another volume, {}", target, mount->volume));
   }
   PICKET_TRY(DetachMounts(target));
   if (::rmdir(target.c_str()) == 0 || errno == ENOENT) return {};
@@ -60,10 +58,9 @@ Outcome<> Remove(const std::string& target, const std::string& volume) {
 
 // The staged mount may also be visible under other paths, but has the same name there.
 Outcome<> CheckUnused(const MountInfo& staged) {
-  const auto mounts = ReadMountTable();
-  PICKET_TRY(mounts);
+  PICKET_ASSIGN(mounts, ReadMountTable());
   const std::filesystem::path name = std::filesystem::path(staged.path).filename();
-  for (const MountInfo& mount : *mounts) {
+  for (const MountInfo& mount : mounts) {
     if (mount.device != staged.device || std::filesystem::path(mount.path).stem() == name) continue;
     return Refuse(grpc::FAILED_PRECONDITION, fmt::format("the volume {} is for one pod at a time, and is in use at {}",
                                                          staged.volume, mount.path));
