@@ -128,7 +128,6 @@ struct Mount::Parts {
 
   Task<Result<Entry>> Lookup(Caller caller, NodeId parent, std::string name);
   Task<Result<Created>> Create(Caller caller, NodeId parent, std::string name, NewNode made, OpenFlags flags);
-  Task<Status> Write(Caller caller, HandleId id, uint64_t offset, Buffer bytes, WriteFlags flags);
   Task<Status> Allocate(Caller caller, HandleRef handle, uint64_t begin, uint64_t end);
   Task<Result<Entry>> Link(Caller caller, NodeId node, NodeId parent, std::string name);
   Task<Status> Rename(Caller caller, NodeId parent, std::string name, NodeId new_parent, std::string new_name,
@@ -431,14 +430,15 @@ Task<Result<std::vector<Buffer>>> Mount::Read(Caller caller, HandleId handle, ui
                              [&](HandleRef file) { return parts_->reads.Read(caller, std::move(file), offset, size); });
 }
 
-Task<Status> Mount::Parts::Write(Caller caller, HandleId id, uint64_t offset, Buffer bytes, WriteFlags flags) {
-  PICKET_CO_ASSIGN(handle, handles.Get(id));
+Task<Status> Mount::Write(Caller caller, HandleId id, uint64_t offset, Buffer bytes, WriteFlags flags) {
+  Parts& p = *parts_;
+  PICKET_CO_ASSIGN(handle, p.handles.Get(id));
   const uint64_t end = offset + bytes.size();
   KernelSize& kernel_size = handle->node->kernel_size;
   kernel_size.MayGrowTo(end);
-  const Status written = co_await Run(
-      caller, Changing(caller, handle, flags, writes.Write(caller, handle, offset, std::move(bytes), flags)));
-  if (!written && !flags.from_cache && !handle->direct_io) revalidation.DropRefusedWrite(handle->node.ref());
+  const Status written = co_await p.Run(
+      caller, p.Changing(caller, handle, flags, p.writes.Write(caller, handle, offset, std::move(bytes), flags)));
+  if (!written && !flags.from_cache && !handle->direct_io) p.revalidation.DropRefusedWrite(handle->node.ref());
   const bool in_place = !flags.append || handle->node->length() == end;
   if (written && in_place && !flags.from_cache) kernel_size.HasGrownTo(end);
   co_return written;
@@ -447,10 +447,6 @@ Task<Status> Mount::Parts::Write(Caller caller, HandleId id, uint64_t offset, Bu
 bool Mount::MayAppendAt(HandleId handle, uint64_t offset) const {
   const auto file = parts_->handles.Get(handle);
   return file && (*file)->node->kernel_size.MayBe(offset);
-}
-
-Task<Status> Mount::Write(Caller caller, HandleId handle, uint64_t offset, Buffer bytes, WriteFlags flags) {
-  return parts_->Write(std::move(caller), handle, offset, std::move(bytes), flags);
 }
 
 Task<Status> Mount::Parts::Allocate(Caller caller, HandleRef handle, uint64_t begin, uint64_t end) {

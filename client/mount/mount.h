@@ -77,7 +77,7 @@ class Mount {
   Task<Result<std::vector<Buffer>>> Read(Caller caller, HandleId handle, uint64_t offset, size_t size);
   // Writes all of `bytes`, and appends in the order of the calls.
   // The mount keeps the buffer, so nobody may change it afterwards. It copies small ones.
-  Task<Status> Write(Caller caller, HandleId handle, uint64_t offset, Buffer bytes, WriteFlags flags);
+  Task<Status> Write(Caller caller, HandleId id, uint64_t offset, Buffer bytes, WriteFlags flags);
   // Whether a write through a descriptor with O_APPEND is a true append, which goes to the end of the file whatever its
   // offset. It is not if the kernel cannot take that offset for the file's size, as with RWF_NOAPPEND.
   bool MayAppendAt(HandleId handle, uint64_t offset) const;

@@ -15,17 +15,21 @@ namespace {
 
 constexpr ptrdiff_t kEntriesOfMode = 3;
 
+struct AclTags {
+  proto::AclEntry::Type type;
+  uint16_t unnamed;
+  uint16_t named;
+};
+
+constexpr AclTags kAclTags[] = {{proto::AclEntry::USER, ACL_USER_OBJ, ACL_USER},
+                                {proto::AclEntry::GROUP, ACL_GROUP_OBJ, ACL_GROUP},
+                                {proto::AclEntry::MASK, ACL_MASK, ACL_MASK},
+                                {proto::AclEntry::OTHER, ACL_OTHER, ACL_OTHER}};
+
 uint16_t TagOf(const proto::AclEntry& entry) {
-  switch (entry.type()) {
-    case proto::AclEntry::USER:
-      return entry.name().empty() ? ACL_USER_OBJ : ACL_USER;
-    case proto::AclEntry::GROUP:
-      return entry.name().empty() ? ACL_GROUP_OBJ : ACL_GROUP;
-    case proto::AclEntry::MASK:
-      return ACL_MASK;
-    default:
-      return ACL_OTHER;
-  }
+  const auto* const tags = std::ranges::find(kAclTags, entry.type(), &AclTags::type);
+  if (tags == std::end(kAclTags)) return ACL_OTHER;
+  return entry.name().empty() ? tags->unnamed : tags->named;
 }
 
 }  // namespace
@@ -65,24 +69,10 @@ Task<Result<proto::Acl>> DecodeAcl(std::string value, bool defaults, AccountMap*
     proto::AclEntry* const entry = acl.add_entries();
     entry->set_is_default(defaults);
     entry->set_rights(le16toh(record.e_perm));
-    switch (tag) {
-      case ACL_USER_OBJ:
-      case ACL_USER:
-        entry->set_type(proto::AclEntry::USER);
-        break;
-      case ACL_GROUP_OBJ:
-      case ACL_GROUP:
-        entry->set_type(proto::AclEntry::GROUP);
-        break;
-      case ACL_MASK:
-        entry->set_type(proto::AclEntry::MASK);
-        break;
-      case ACL_OTHER:
-        entry->set_type(proto::AclEntry::OTHER);
-        break;
-      default:
-        co_return Fail(Code::kInvalidArgument, "an entry of the ACL has an unknown tag");
-    }
+    const auto has_tag = [tag](const AclTags& row) { return tag == row.unnamed || tag == row.named; };
+    const auto* const tags = std::ranges::find_if(kAclTags, has_tag);
+    if (tags == std::end(kAclTags)) co_return Fail(Code::kInvalidArgument, "an entry of the ACL has an unknown tag");
+    entry->set_type(tags->type);
     if (tag != ACL_USER && tag != ACL_GROUP) continue;
     AccountMap* const accounts = tag == ACL_USER ? users : groups;
     PICKET_CO_ASSIGN(name, co_await accounts->NameInAcl(le32toh(record.e_id)));

@@ -9,21 +9,6 @@
 namespace picket::fuse {
 namespace {
 
-mount::Kind KindOfMode(mode_t mode) {
-  switch (mode & S_IFMT) {
-    case S_IFIFO:
-      return mount::Kind::kFifo;
-    case S_IFSOCK:
-      return mount::Kind::kSocket;
-    case S_IFCHR:
-      return mount::Kind::kCharacterDevice;
-    case S_IFBLK:
-      return mount::Kind::kBlockDevice;
-    default:
-      return mount::Kind::kFile;
-  }
-}
-
 // The kernel asks for each name ten times a second, so the usual case needs no task. False: it has not replied.
 bool LookupAtOnce(fuse_req_t req, fuse_ino_t parent, const char* name) {
   const Services& services = ServicesOf(req);

@@ -2,6 +2,7 @@
 
 #include <sys/sysmacros.h>
 
+#include <algorithm>
 #include <array>
 
 #include "client/mount/fuse/errno_of.h"
@@ -15,24 +16,16 @@ constexpr Nanos kSignalCheckPeriod = 100ms;
 constexpr Nanos kExitCheckDelay = 2s;
 constexpr uint32_t kNobody = 65534;  // shown for a name that this machine does not know
 
+using KindBits = std::pair<mount::Kind, mode_t>;
+constexpr KindBits kTypeBits[] = {
+    {mount::Kind::kFile, S_IFREG},        {mount::Kind::kDirectory, S_IFDIR}, {mount::Kind::kSymlink, S_IFLNK},
+    {mount::Kind::kFifo, S_IFIFO},        {mount::Kind::kSocket, S_IFSOCK},   {mount::Kind::kCharacterDevice, S_IFCHR},
+    {mount::Kind::kBlockDevice, S_IFBLK},
+};
+
 mode_t TypeBitsOf(mount::Kind kind) {
-  switch (kind) {
-    case mount::Kind::kFile:
-      return S_IFREG;
-    case mount::Kind::kDirectory:
-      return S_IFDIR;
-    case mount::Kind::kSymlink:
-      return S_IFLNK;
-    case mount::Kind::kFifo:
-      return S_IFIFO;
-    case mount::Kind::kSocket:
-      return S_IFSOCK;
-    case mount::Kind::kCharacterDevice:
-      return S_IFCHR;
-    case mount::Kind::kBlockDevice:
-      return S_IFBLK;
-  }
-  return S_IFREG;
+  const auto* const found = std::ranges::find(kTypeBits, kind, &KindBits::first);
+  return found != std::end(kTypeBits) ? found->second : S_IFREG;
 }
 
 timespec TimespecOf(int64_t ns) {
@@ -68,6 +61,11 @@ fuse_entry_param ParamWithStat(const mount::Entry& entry, const struct stat& sta
 }
 
 }  // namespace
+
+mount::Kind KindOfMode(mode_t mode) {
+  const auto* const found = std::ranges::find(kTypeBits, mode & S_IFMT, &KindBits::second);
+  return found != std::end(kTypeBits) ? found->first : mount::Kind::kFile;
+}
 
 std::optional<fuse_entry_param> CachedParamOf(const Services& services, const mount::Entry& entry) {
   const auto owner = services.users.CachedIdOf(entry.attributes.owner, kNobody);

@@ -45,6 +45,7 @@ struct Services {
   std::map<std::vector<std::string>, std::shared_ptr<const mount::User>> recent_users = {};
 };
 
+mount::Kind KindOfMode(mode_t mode);
 // Nothing if the owner or the group must be looked up first.
 std::optional<fuse_entry_param> CachedParamOf(const Services& services, const mount::Entry& entry);
 // Replies with the entry, and with `file` as to a creation. False if the kernel has not taken the reply.

@@ -37,8 +37,7 @@ bool NeedsOwner(const AttributeChange& change) {
 }  // namespace
 
 Task<Result<Attributes>> Metadata::Get(Caller caller, NodeId id) {
-  PICKET_CO_ASSIGN(found, nodes_.Get(id));
-  const NodeRef& node = found;
+  PICKET_CO_ASSIGN(node, nodes_.Get(id));
   const bool expired = env_.Now() >= node->valid_until && !PICKET_MUTANT(mount_attributes_expire);
   if ((expired || node->written_elsewhere()) && (!node->removed || node->kept()) && !node->pruned) {
     const Status fetched = co_await revalidation_.Renew(caller, node);

@@ -8,23 +8,6 @@ namespace {
 
 constexpr size_t kMaxEntryNameBytes = 255;
 
-proto::SpecialFile::Kind SpecialKindOf(Kind kind) {
-  switch (kind) {
-    case Kind::kSymlink:
-      return proto::SpecialFile::SYMLINK;
-    case Kind::kFifo:
-      return proto::SpecialFile::FIFO;
-    case Kind::kSocket:
-      return proto::SpecialFile::SOCKET;
-    case Kind::kCharacterDevice:
-      return proto::SpecialFile::CHARACTER_DEVICE;
-    case Kind::kBlockDevice:
-      return proto::SpecialFile::BLOCK_DEVICE;
-    default:
-      return proto::SpecialFile::UNKNOWN;
-  }
-}
-
 // The sole writer keeps a file's link count itself. If a response to the file's write session overlapped a link or an
 // unlink, that change would be counted twice or not at all. So those hold the session_turn.
 struct NameCountTurn {

@@ -23,13 +23,6 @@ bool Covers(const std::vector<Extent>& extents, uint64_t begin, uint64_t end) {
   return !covered.empty() && covered.front() == std::pair(begin, end);
 }
 
-template <class Range>
-uint64_t TotalSize(const Range& items, auto size_of) {
-  uint64_t total = 0;
-  for (const auto& item : items) total += size_of(item);
-  return total;
-}
-
 // MEND_CHUNK seals a chunk that has no replica left without a digest, and under a version that no server has.
 bool WasGivenUp(const proto::ChunkLocation& chunk) {
   const auto is_current = [&chunk](const auto& replica) { return replica.version() >= chunk.version(); };
@@ -77,7 +70,7 @@ Task<Result<std::vector<Buffer>>> Reads::Read(Caller caller, HandleRef handle, u
     auto pieces = co_await Attempt(handle, offset, size);
     PICKET_CO_TRY(co_await CheckLock(handle));
     if (pieces) {
-      counters_.bytes_read += TotalSize(*pieces, [](const Buffer& piece) { return piece.size(); });
+      for (const Buffer& piece : *pieces) counters_.bytes_read += piece.size();
       co_return pieces;
     }
     const Error& error = pieces.error();

@@ -165,9 +165,8 @@ Task<Status> Writes::Write(Caller caller, HandleRef handle, uint64_t offset, Buf
   if (flags.append && !PICKET_MUTANT(mount_appends_in_order)) turn = co_await node->active->write_turn.Lock();
   auto admit = flags.from_cache ? AdmitPages(std::move(caller), node, offset, size)
                                 : AdmitWrite(std::move(caller), node, offset, size, flags.append);
-  PICKET_CO_ASSIGN(admitted, co_await std::move(admit));
+  PICKET_CO_ASSIGN(at, co_await std::move(admit));
 
-  const uint64_t at = admitted;
   handle->has_written = true;
   counters_.bytes_written += size;
   node->kernel_length = std::max(node->kernel_length, offset + size);

@@ -10,21 +10,21 @@ namespace {
 
 constexpr uint64_t kStatBlockBytes = 512;
 
+using KindPair = std::pair<Kind, proto::SpecialFile::Kind>;
+constexpr KindPair kSpecialKinds[] = {
+    {Kind::kSymlink, proto::SpecialFile::SYMLINK},
+    {Kind::kFifo, proto::SpecialFile::FIFO},
+    {Kind::kSocket, proto::SpecialFile::SOCKET},
+    {Kind::kCharacterDevice, proto::SpecialFile::CHARACTER_DEVICE},
+    {Kind::kBlockDevice, proto::SpecialFile::BLOCK_DEVICE},
+};
+
 Kind KindOf(const proto::FileStatus& status) {
-  switch (status.special().kind()) {
-    case proto::SpecialFile::SYMLINK:
-      return Kind::kSymlink;
-    case proto::SpecialFile::FIFO:
-      return Kind::kFifo;
-    case proto::SpecialFile::SOCKET:
-      return Kind::kSocket;
-    case proto::SpecialFile::CHARACTER_DEVICE:
-      return Kind::kCharacterDevice;
-    case proto::SpecialFile::BLOCK_DEVICE:
-      return Kind::kBlockDevice;
-    default:
-      return status.type() == proto::DIRECTORY ? Kind::kDirectory : Kind::kFile;
+  if (status.has_special()) {
+    const auto* const found = std::ranges::find(kSpecialKinds, status.special().kind(), &KindPair::second);
+    if (found != std::end(kSpecialKinds)) return found->first;
   }
+  return status.type() == proto::DIRECTORY ? Kind::kDirectory : Kind::kFile;
 }
 
 // A directory has 1 if the number is not known, as on ext4. Those of snapshots may show other entries than were
@@ -80,6 +80,11 @@ uint64_t InodeNumber(const Node::Key& key) {
   if (as_of == 0) return inode;
   // Live inodes never have the top bit, and files of one snapshot never share a number.
   return (inode + as_of * 0x9e3779b97f4a7c15) | uint64_t{1} << 63;
+}
+
+proto::SpecialFile::Kind SpecialKindOf(Kind kind) {
+  const auto* const found = std::ranges::find(kSpecialKinds, kind, &KindPair::first);
+  return found != std::end(kSpecialKinds) ? found->second : proto::SpecialFile::UNKNOWN;
 }
 
 Attributes AttributesOf(const proto::FileStatus& status, const Node::Key& key) {

@@ -179,6 +179,7 @@ struct Node {
 using NodeRef = std::shared_ptr<Node>;
 
 uint64_t InodeNumber(const Node::Key& key);
+proto::SpecialFile::Kind SpecialKindOf(Kind kind);
 Attributes AttributesOf(const proto::FileStatus& status, const Node::Key& key);
 // The node's attributes with this mount's writes, for the kernel.
 Attributes ReportAttributes(Node& node, Mono now);

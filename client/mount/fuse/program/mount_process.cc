@@ -21,20 +21,14 @@ constexpr int kListenAttempts = 20;
 constexpr Nanos kListenPause = 50ms;
 constexpr char kJobFenced = 'F';  // see client/cli/locks/job_mount.h
 
-std::string FirstLineOf(const char* path) {
-  std::string line;
-  std::ifstream file(path);
-  std::getline(file, line);
-  return line;
-}
-
 // An ID that stays the same when this user mounts here again, until the machine restarts. A new mount ends the
 // attachment that has its ID. So the ID must differ between clones of a disk image, which share their machine ID and
 // host name, and between containers, which share their boot ID.
 std::string StableMountId(const std::string& mount_point) {
   struct stat mounts = {};
   struct stat network = {};
-  const std::string boot = FirstLineOf("/proc/sys/kernel/random/boot_id");
+  std::string boot;
+  std::getline(std::ifstream("/proc/sys/kernel/random/boot_id"), boot);
   if (boot.empty() || ::stat("/proc/self/ns/mnt", &mounts) != 0 || ::stat("/proc/self/ns/net", &network) != 0)
     return "";
   return fmt::format("{}-{:x}-{:x}-{}-{:08x}", boot, mounts.st_ino, network.st_ino, ::getuid(), Crc32c(mount_point));
