@@ -3,8 +3,8 @@
 #include <optional>
 #include <string>
 
+#include "client/gateway/base/waiting_client.h"
 #include "client/gateway/http/cross_site.h"
-#include "client/gateway/http/on_behalf.h"
 
 namespace picket::gateway {
 namespace {
@@ -46,16 +46,26 @@ Task<bool> ServeMonitor(RoutedRequest request) {
   co_return true;
 }
 
-Task<> ServeHttp(HttpSite site, Context* context, std::shared_ptr<ByteStream> stream) {
+Task<> ServeHttpClient(Context* context, std::shared_ptr<ByteStream> stream, std::string_view protocol,
+                       HttpHandler handler, ErrorRenderer render_error) {
   HttpPeerLimits limits(*context, *stream);
-  const auto answer = [&site, context, &limits](Exchange& http) { return AnswerRequest(site, *context, http, limits); };
-  co_await ServeRequests(stream, context->options.idle_timeout, OnBehalfOfClient(context, stream, answer),
-                         [&site, context](Exchange& http, const Error& error, std::optional<unsigned> status) {
-                           context->counters.Count(site.protocol, "malformed", false);
-                           context->refusals.Add(site.protocol, {.operation = "request", .host = http.client_ip()},
-                                                 error);
-                           site.render_error(http, error, status);
-                         });
+  stream->patience = context->options.client_patience;
+  const auto answer = [&](Exchange& http) {
+    const bool reads = http.request().method == "GET" || http.head_only();
+    if (reads) return handler(*context, http, limits);
+    return WaitingClient::Serve(context, stream, std::nullopt, handler(*context, http, limits));
+  };
+  const auto refuse = [&](Exchange& http, const Error& error, std::optional<unsigned> status) {
+    context->counters.Count(protocol, "malformed", false);
+    context->refusals.Add(protocol, {.operation = "request", .host = http.client_ip()}, error);
+    render_error(http, error, status);
+  };
+  co_await ServeRequests(stream, context->options.idle_timeout, answer, refuse);
+}
+
+Task<> ServeHttp(const HttpSite& site, Context* context, std::shared_ptr<ByteStream> stream) {
+  return ServeHttpClient(context, std::move(stream), site.protocol, std::bind_front(AnswerRequest, site),
+                         site.render_error);
 }
 
 }  // namespace picket::gateway

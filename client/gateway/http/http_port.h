@@ -45,6 +45,12 @@ struct HttpSite {
 // The route for /metrics and /healthz.
 Task<bool> ServeMonitor(RoutedRequest request);
 
-Task<> ServeHttp(HttpSite site, Context* context, std::shared_ptr<ByteStream> stream);
+// ServeRequests within HttpPeerLimits. It ties a request's changes to its client, who may give up on them. Each failure
+// is counted and logged under `protocol`, a literal.
+using HttpHandler = std::function<Task<Status>(Context&, Exchange&, HttpPeerLimits&)>;
+Task<> ServeHttpClient(Context* context, std::shared_ptr<ByteStream> stream, std::string_view protocol,
+                       HttpHandler handler, ErrorRenderer render_error);
+
+Task<> ServeHttp(const HttpSite& site, Context* context, std::shared_ptr<ByteStream> stream);
 
 }  // namespace picket::gateway

@@ -1,8 +1,7 @@
 #include "client/gateway/s3/front_end.h"
 
 #include "client/gateway/http/forwarded_for.h"
-#include "client/gateway/http/on_behalf.h"
-#include "client/gateway/http/peer_limits.h"
+#include "client/gateway/http/http_port.h"
 #include "client/gateway/s3/addressing.h"
 #include "client/gateway/s3/authentication.h"
 #include "client/gateway/s3/content.h"
@@ -148,16 +147,11 @@ Task<Status> AnswerS3Request(Context& context, Exchange& http, HttpPeerLimits& l
 }  // namespace
 
 Task<> Serve(Context* context, std::shared_ptr<ByteStream> stream) {
-  HttpPeerLimits limits(*context, *stream);
-  const auto answer = [context, &limits](Exchange& http) { return AnswerS3Request(*context, http, limits); };
-  co_await ServeRequests(stream, context->options.idle_timeout, OnBehalfOfClient(context, stream, answer),
-                         [context](Exchange& http, const Error& error, std::optional<unsigned> status) {
-                           context->counters.Count("s3", "malformed", false);
-                           context->refusals.Add("s3", {.operation = "request", .host = http.client_ip()}, error);
-                           const S3Error refusal(status ? kHeadersTooLarge : kInvalidRequest, error.message);
-                           http.Respond(refusal.kind.status, kXmlType,
-                                        Reply(context->env, http).ErrorDocument(refusal));
-                         });
+  const auto render_error = [context](Exchange& http, const Error& error, std::optional<unsigned> status) {
+    const S3Error refusal(status ? kHeadersTooLarge : kInvalidRequest, error.message);
+    http.Respond(refusal.kind.status, kXmlType, Reply(context->env, http).ErrorDocument(refusal));
+  };
+  return ServeHttpClient(context, std::move(stream), "s3", AnswerS3Request, render_error);
 }
 
 }  // namespace picket::gateway::s3
