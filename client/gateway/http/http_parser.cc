@@ -11,9 +11,9 @@ namespace picket::gateway {
 
 namespace beast = boost::beast;
 
-std::string_view HttpRequest::Header(std::string_view name) const {
-  const auto found = headers.find(name);
-  return found == headers.end() ? std::string_view() : found->second;
+std::string_view FieldIn(const Fields& fields, std::string_view name) {
+  const auto found = fields.find(name);
+  return found == fields.end() ? std::string_view() : found->second;
 }
 
 // Beast needs each structured part in one piece, so those are collected line by line. Content is never copied.

@@ -13,16 +13,20 @@
 
 namespace picket::gateway {
 
+using Fields = std::map<std::string, std::string, std::less<>>;
+
+// "" if it is missing.
+std::string_view FieldIn(const Fields& fields, std::string_view name);
+
 struct HttpRequest {
   std::string method;
   std::string target;  // of a whole URL, the path and the query; its host is in `headers`
   bool http11 = true;
   bool keep_alive = true;
-  std::optional<uint64_t> length;                           // of the body; none if it is chunked
-  std::map<std::string, std::string, std::less<>> headers;  // by lower-case name; repeated ones joined with commas
+  std::optional<uint64_t> length;  // of the body; none if it is chunked
+  Fields headers;                  // by lower-case name; repeated ones joined with commas
 
-  // "" if it is missing.
-  std::string_view Header(std::string_view name) const;
+  std::string_view Header(std::string_view name) const { return FieldIn(headers, name); }
 };
 
 class HttpParser {

@@ -75,9 +75,4 @@ Task<S3Status> PutBucketCors(Call& call) {
   co_return call.reply.SendEmpty(200);
 }
 
-Task<S3Status> DeleteBucketCors(Call& call) {
-  PICKET_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_CORS, {}));
-  co_return call.reply.SendEmpty(204);
-}
-
 }  // namespace picket::gateway::s3

@@ -60,11 +60,6 @@ Task<S3Status> PutBucketLifecycle(Call& call) {
   co_return call.reply.SendEmpty(200);
 }
 
-Task<S3Status> DeleteBucketLifecycle(Call& call) {
-  PICKET_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_LIFECYCLE, {}));
-  co_return call.reply.SendEmpty(204);
-}
-
 Task<> AddExpirationHeader(Call& call, const proto::FileStatus& status, std::string_view stored_tags) {
   if (status.as_of() != 0 || status.in_volume()) co_return;  // nothing expires in a snapshot or a volume
   const auto settings = co_await CachedBucketRules(call.context, call.name.bucket);

@@ -9,7 +9,6 @@ namespace picket::gateway::s3 {
 
 Task<S3Status> GetBucketLifecycle(Call& call);
 Task<S3Status> PutBucketLifecycle(Call& call);
-Task<S3Status> DeleteBucketLifecycle(Call& call);
 
 // For the call's key. They add nothing if no rule applies, or if the rules cannot be read.
 Task<> AddExpirationHeader(Call& call, const proto::FileStatus& status, std::string_view stored_tags);

@@ -12,8 +12,6 @@ Task<S3Status> ListBuckets(Call& call);
 Task<S3Status> CreateBucket(Call& call);
 Task<S3Status> HeadBucket(Call& call);
 Task<S3Status> DeleteBucket(Call& call);
-Task<S3Status> GetBucketLocation(Call& call);
-Task<S3Status> GetBucketVersioning(Call& call);
 
 // ops_absent.cc, for the features that no bucket has
 Task<S3Status> GetAbsentConfiguration(Call& call);
@@ -23,12 +21,10 @@ Task<S3Status> GetAbsentObjectLock(Call& call);
 // cors.cc
 Task<S3Status> GetBucketCors(Call& call);
 Task<S3Status> PutBucketCors(Call& call);
-Task<S3Status> DeleteBucketCors(Call& call);
 
 // ops_policy.cc
 Task<S3Status> GetBucketPolicy(Call& call);
 Task<S3Status> PutBucketPolicy(Call& call);
-Task<S3Status> DeleteBucketPolicy(Call& call);
 Task<S3Status> GetBucketPolicyStatus(Call& call);
 
 // ops_list.cc

@@ -18,6 +18,7 @@ struct AbsentConfiguration {
 constexpr auto kAbsentConfigurations = std::to_array<AbsentConfiguration>({
     {"accelerate", "", "AccelerateConfiguration"},
     {"encryption", "ServerSideEncryptionConfigurationNotFoundError"},
+    {"location", "", "LocationConstraint"},
     {"logging", "", "BucketLoggingStatus"},
     {"notification", "", "NotificationConfiguration"},
     {"object-lock", "ObjectLockConfigurationNotFoundError"},
@@ -25,6 +26,7 @@ constexpr auto kAbsentConfigurations = std::to_array<AbsentConfiguration>({
     {"publicAccessBlock", "NoSuchPublicAccessBlockConfiguration"},
     {"replication", "ReplicationConfigurationNotFoundError"},
     {"requestPayment", "", "RequestPaymentConfiguration"},
+    {"versioning", "", "VersioningConfiguration"},
     {"website", "NoSuchWebsiteConfiguration"},
 });
 

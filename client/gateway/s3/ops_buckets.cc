@@ -60,12 +60,6 @@ Task<S3Status> CheckHasAcl(Call& call, const proto::FileStatus& bucket, proto::C
                                                  " exists, and keeps its ACL; change that with PutBucketAcl");
 }
 
-Task<S3Status> SendEmptyConfiguration(Call& call, std::string_view root) {
-  PICKET_CO_TRY(co_await FindBucket(call));
-  XmlWriter xml(root);
-  co_return co_await call.reply.SendXml(xml);
-}
-
 Task<S3Status> AbortUploads(Call& call) {
   for (KeyQuery query;;) {
     PICKET_CO_ASSIGN(page, co_await call.bucket.ListUploads(query));
@@ -197,8 +191,5 @@ Task<S3Status> DeleteBucket(Call& call) {
   PICKET_CO_TRY(co_await FindBucket(call));
   co_return Refuse(kOperationAborted, "the bucket changed while it was being deleted; try again");
 }
-
-Task<S3Status> GetBucketLocation(Call& call) { return SendEmptyConfiguration(call, "LocationConstraint"); }
-Task<S3Status> GetBucketVersioning(Call& call) { return SendEmptyConfiguration(call, "VersioningConfiguration"); }
 
 }  // namespace picket::gateway::s3

@@ -24,11 +24,6 @@ Task<S3Status> PutBucketPolicy(Call& call) {
   co_return call.reply.SendEmpty(204);
 }
 
-Task<S3Status> DeleteBucketPolicy(Call& call) {
-  PICKET_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_POLICY, {}));
-  co_return call.reply.SendEmpty(204);
-}
-
 Task<S3Status> GetBucketPolicyStatus(Call& call) {
   PICKET_CO_TRY(co_await FindBucket(call));
   PICKET_CO_ASSIGN(is_public, co_await call.bucket.IsPublic());

@@ -5,6 +5,7 @@
 #include <array>
 #include <span>
 
+#include "client/gateway/s3/bucket_settings.h"
 #include "client/gateway/s3/lifecycle.h"
 #include "client/gateway/s3/operations.h"
 #include "client/gateway/s3/wire/text.h"
@@ -33,17 +34,18 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"GetBucketTagging", GetTagging, "GET", Scope::kBucket, "tagging"},
     {"PutBucketTagging", PutTagging, "PUT", Scope::kBucket, "tagging"},
     {"DeleteBucketTagging", DeleteTagging, "DELETE", Scope::kBucket, "tagging"},
-    {"GetBucketLocation", GetBucketLocation, "GET", Scope::kBucket, "location"},
-    {"GetBucketVersioning", GetBucketVersioning, "GET", Scope::kBucket, "versioning"},
+    {"GetBucketLocation", GetAbsentConfiguration, "GET", Scope::kBucket, "location"},
+    {"GetBucketVersioning", GetAbsentConfiguration, "GET", Scope::kBucket, "versioning"},
     {"GetBucketCors", GetBucketCors, "GET", Scope::kBucket, "cors"},
     {"PutBucketCors", PutBucketCors, "PUT", Scope::kBucket, "cors"},
-    {"DeleteBucketCors", DeleteBucketCors, "DELETE", Scope::kBucket, "cors"},
+    {"DeleteBucketCors", DeleteBucketSetting<proto::BucketRequest::SET_CORS>, "DELETE", Scope::kBucket, "cors"},
     {"GetBucketLifecycle", GetBucketLifecycle, "GET", Scope::kBucket, "lifecycle"},
     {"PutBucketLifecycle", PutBucketLifecycle, "PUT", Scope::kBucket, "lifecycle"},
-    {"DeleteBucketLifecycle", DeleteBucketLifecycle, "DELETE", Scope::kBucket, "lifecycle"},
+    {"DeleteBucketLifecycle", DeleteBucketSetting<proto::BucketRequest::SET_LIFECYCLE>, "DELETE", Scope::kBucket,
+     "lifecycle"},
     {"GetBucketPolicy", GetBucketPolicy, "GET", Scope::kBucket, "policy"},
     {"PutBucketPolicy", PutBucketPolicy, "PUT", Scope::kBucket, "policy"},
-    {"DeleteBucketPolicy", DeleteBucketPolicy, "DELETE", Scope::kBucket, "policy"},
+    {"DeleteBucketPolicy", DeleteBucketSetting<proto::BucketRequest::SET_POLICY>, "DELETE", Scope::kBucket, "policy"},
     {"GetBucketPolicyStatus", GetBucketPolicyStatus, "GET", Scope::kBucket, "policyStatus"},
     {"GetBucketAccelerateConfiguration", GetAbsentConfiguration, "GET", Scope::kBucket, "accelerate"},
     {"GetBucketEncryption", GetAbsentConfiguration, "GET", Scope::kBucket, "encryption"},

@@ -61,11 +61,6 @@ std::string Request::host_name() const {
   return host;
 }
 
-std::string_view FieldIn(const Fields& fields, std::string_view name) {
-  const auto found = fields.find(name);
-  return found == fields.end() ? std::string_view() : found->second;
-}
-
 S3Result<uint64_t> CountIn(const Fields& fields, std::string_view name, uint64_t fallback, uint64_t most) {
   const auto found = fields.find(name);
   if (found == fields.end() || found->second.empty()) return fallback;

@@ -1,7 +1,6 @@
 // The head of an S3 request. Unlike Url, it keeps the case of parameters and those without a value. Pure.
 #pragma once
 
-#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,14 +11,12 @@
 
 namespace picket::gateway::s3 {
 
-using Fields = std::map<std::string, std::string, std::less<>>;
+using gateway::Fields;
 using FieldList = std::vector<std::pair<std::string, std::string>>;
 
 inline constexpr std::string_view kAddressingRemedy =
     "if the host name has the bucket, set the client to path style, or set the gateway's s3_domain";
 
-// "" if it is missing.
-std::string_view FieldIn(const Fields& fields, std::string_view name);
 // Decodes `a=1&b`. Refuses what is not UTF-8, and more than 128 fields. The further values of a name go to `repeated`,
 // and are refused without it.
 S3Result<Fields> ParseQuery(std::string_view query, FieldList* repeated = nullptr);

@@ -49,10 +49,8 @@ XML_Size CurrentLine(XML_Parser parser) { return XML_GetCurrentLineNumber(parser
 }  // namespace
 
 const XmlElement* XmlElement::Find(std::string_view child) const {
-  for (const XmlElement& element : children) {
-    if (element.name == child) return &element;
-  }
-  return nullptr;
+  const auto found = std::ranges::find(children, child, &XmlElement::name);
+  return found == children.end() ? nullptr : &*found;
 }
 
 std::string_view XmlElement::TextOf(std::string_view child) const {
