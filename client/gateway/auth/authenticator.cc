@@ -111,10 +111,9 @@ Task<Result<std::shared_ptr<Authenticator::MasterCheck>>> Authenticator::CachedC
 
 Task<Result<AccessKey>> Authenticator::FindAccessKey(std::string id, std::string address) {
   PICKET_CO_TRY(CheckAccessKeyId(id));  // so it differs from the cache keys of AskMaster
-  const auto check =
-      co_await CachedCheck(id, [&id](FileSystem* fs, Mono deadline) { return CheckAccessKey(fs, id, deadline); });
-  if (!check) co_return Fail(check.error());
-  const proto::CheckCredentialResponse& answer = **(*check)->answer;
+  const auto send = [&id](FileSystem* fs, Mono deadline) { return CheckAccessKey(fs, id, deadline); };
+  PICKET_CO_ASSIGN(check, co_await CachedCheck(id, send));
+  const proto::CheckCredentialResponse& answer = **check->answer;
   CallContext caller{.user = answer.token().owner(),
                      .client_address = std::move(address),
                      .authentication = proto::Caller::ACCESS_KEY,

@@ -11,8 +11,7 @@ namespace picket::gateway {
 namespace {
 
 Task<Status> ServerDefaultsCall(GatewayActor& actor, const hadoop::Empty&, hadoop::DefaultsResponse* response) {
-  proto::GatewaysResponse cluster;
-  PICKET_CO_TRY(co_await AsStatus(actor.fs.Gateways(/*defaults_only=*/true), &cluster));
+  PICKET_CO_ASSIGN(cluster, co_await actor.fs.Gateways(/*defaults_only=*/true));
   hadoop::DefaultsResponse::Defaults* defaults = response->mutable_defaults();
   defaults->set_block_size(cluster.default_chunk_size());
   defaults->set_bytes_per_checksum(kCrcUnit);
@@ -127,8 +126,7 @@ Task<Status> SafeModeCall(Actor& actor, const hadoop::Number& request, hadoop::N
   constexpr std::array kActions = {Request::LEAVE, Request::ENTER, Request::GET, Request::FORCE_EXIT};
   if (request.value() - 1 >= kActions.size())
     co_return Fail(Code::kInvalidArgument, "there is no such safe mode action");
-  proto::SafeModeResponse state;
-  PICKET_CO_TRY(co_await AsStatus(actor.fs.admin().SetSafeMode(kActions[request.value() - 1]), &state));
+  PICKET_CO_ASSIGN(state, co_await actor.fs.admin().SetSafeMode(kActions[request.value() - 1]));
   response->set_value(state.mode() == proto::SafeModeResponse::MANUAL ? 1 : 0);
   co_return Status();
 }
@@ -137,8 +135,7 @@ Task<Status> OpenFilesCall(Actor& actor, const hadoop::OpenFilesRequest& request
   response->set_more(false);
   // No open file blocks a decommissioning: the master moves open chunks.
   if (!request.types().empty() && std::ranges::count(request.types(), 1) == 0) co_return Status();
-  proto::ListLeasesResponse leases;
-  PICKET_CO_TRY(co_await AsStatus(actor.fs.LeasePage(actor.path, request.after()), &leases));
+  PICKET_CO_ASSIGN(leases, co_await actor.fs.LeasePage(actor.path, request.after()));
   for (const proto::LeaseInfo& lease : leases.leases()) {
     hadoop::OpenFilesResponse::File* file = response->add_files();
     file->set_id(lease.inode());

@@ -132,8 +132,7 @@ void AddInotifyBatches(const proto::WatchResponse& page, uint64_t first, hadoop:
 }
 
 Task<Status> CurrentTxidCall(Actor& actor, const hadoop::Empty&, hadoop::Number* response) {
-  proto::WatchResponse page;
-  PICKET_CO_TRY(co_await AsStatus(actor.fs.Watch(WatchQuery{"/"}), &page));
+  PICKET_CO_ASSIGN(page, co_await actor.fs.Watch(WatchQuery{"/"}));
   response->set_value(page.revision());
   co_return Status();
 }

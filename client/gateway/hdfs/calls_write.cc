@@ -38,10 +38,9 @@ Result<proto::StreamName> NameOf(const Actor& actor, const std::string& client, 
   return name;
 }
 
-Task<Status> FindStream(Actor& actor, Result<proto::StreamName> name, bool to_grow, proto::StreamState* state) {
+Task<Status> CheckStream(Actor& actor, Result<proto::StreamName> name) {
   if (!name) co_return Fail(std::move(name).error());
-  if (to_grow) co_return co_await AsStatus(streams::FindToGrow(&actor.fs, *name), state);
-  co_return co_await AsStatus(streams::Find(&actor.fs, *name), state);
+  co_return co_await AsStatus(streams::Find(&actor.fs, *name));
 }
 
 void DescribeWritten(const GatewayActor& actor, const std::string& client, const proto::StreamState& state,
@@ -90,8 +89,8 @@ Task<Status> AppendCall(Actor& actor, const hadoop::PathAndText& request, hadoop
 Task<Status> AddBlockCall(GatewayActor& actor, const hadoop::AddBlockRequest& request,
                           hadoop::BlockResponse* response) {
   const hadoop::Block& previous = request.previous();
-  proto::StreamState state;
-  PICKET_CO_TRY(co_await FindStream(actor, NameOf(actor, request.client(), previous, request.file_id()), true, &state));
+  PICKET_CO_ASSIGN(name, NameOf(actor, request.client(), previous, request.file_id()));
+  PICKET_CO_ASSIGN(state, co_await streams::FindToGrow(&actor.fs, name));
   const uint64_t length = state.status().length();
   if (state.chunk_open() || (request.has_previous() && previous.id() + previous.length() != length)) {
     co_return Fail(
@@ -114,8 +113,8 @@ Task<Status> AdditionalNodeCall(GatewayActor& actor, const hadoop::AdditionalNod
     co_return Fail(Code::kInvalidArgument, fmt::format("a pipeline has at most {} nodes", kMaxNamedNodes));
   }
   const hadoop::Block& block = request.block();
-  proto::StreamState state;
-  PICKET_CO_TRY(co_await FindStream(actor, NameOf(actor, request.client(), block), false, &state));
+  PICKET_CO_ASSIGN(name, NameOf(actor, request.client(), block));
+  PICKET_CO_ASSIGN(state, co_await streams::Find(&actor.fs, name));
   hadoop::LocatedBlock* out = response->mutable_block();
   DescribeWritten(actor, request.client(), state, block.id(), block.length(), block.stamp(), out);
   for (const hadoop::Node& node : request.existing()) {
@@ -132,17 +131,15 @@ Task<Status> AdditionalNodeCall(GatewayActor& actor, const hadoop::AdditionalNod
 Task<Status> UpdateBlockCall(GatewayActor& actor, const hadoop::BlockRequest& request,
                              hadoop::BlockResponse* response) {
   const hadoop::Block& block = request.block();
-  auto name = NameOf(actor, request.second(), block);
-  if (!name) co_return Fail(std::move(name).error());
-  proto::StreamState state;
-  PICKET_CO_TRY(co_await AsStatus(streams::TakeOver(&actor.fs, *name), &state));
+  PICKET_CO_ASSIGN(name, NameOf(actor, request.second(), block));
+  PICKET_CO_ASSIGN(state, co_await streams::TakeOver(&actor.fs, name));
   // A client calls this after a failed write, whose acknowledgement has no room for a cause. If the file cannot grow,
   // this is where the application learns why. Only Go calls it after every block, also the last one.
   if (!IsGoClient(request.second())) {
     const uint64_t size = std::max<uint64_t>(state.status().chunk_size(), 1);
     const uint64_t length = state.status().length();
     const bool needs_quota = (length % size == 0 || state.over_quota()) && length < block.id() + size;
-    const Status grows = co_await FindStream(actor, std::move(name), true, nullptr);
+    const Status grows = co_await AsStatus(streams::FindToGrow(&actor.fs, name));
     if (!grows && (grows.error().code != Code::kQuotaExceeded || needs_quota)) co_return grows;
   }
   DescribeWritten(actor, request.second(), state, block.id(), block.length(), state.generation(),
@@ -151,18 +148,18 @@ Task<Status> UpdateBlockCall(GatewayActor& actor, const hadoop::BlockRequest& re
 }
 
 Task<Status> UpdatePipelineCall(Actor& actor, const hadoop::UpdatePipelineRequest& request, hadoop::Empty*) {
-  return FindStream(actor, NameOf(actor, request.client(), request.new_block()), false, nullptr);
+  return CheckStream(actor, NameOf(actor, request.client(), request.new_block()));
 }
 
 Task<Status> AbandonBlockCall(Actor& actor, const hadoop::BlockRequest& request, hadoop::Empty*) {
   PICKET_CO_TRY(actor.About(request.second()));
-  co_return co_await FindStream(actor, NameOf(actor, request.third(), request.block()), false, nullptr);
+  co_return co_await CheckStream(actor, NameOf(actor, request.third(), request.block()));
 }
 
 // Java calls this for hsync(UPDATE_LENGTH), and after the first flush of each block.
 Task<Status> FsyncCall(Actor& actor, const hadoop::FsyncRequest& request, hadoop::Empty*) {
   const auto name = NameOf(actor, request.client(), {}, request.file_id());
-  if (!name || request.last_block_length() <= 0) co_return co_await FindStream(actor, name, false, nullptr);
+  if (!name || request.last_block_length() <= 0) co_return co_await CheckStream(actor, name);
   co_return co_await streams::PublishLength(&actor.fs, *name, static_cast<uint64_t>(request.last_block_length()));
 }
 

@@ -22,7 +22,7 @@ struct Pool {
   }
   // For the blocks that a client writes. hdfs-native states a new name on each data connection, so the pool carries
   // the holder, in place of the snapshot that a writer never has. A Java client's does not: it keeps its pool through a
-  // pipeline recovery, where a gateway of release 0.3.0 would issue a token for the pool without the holder.
+  // pipeline recovery, where a gateway of release 0.6.0 would issue a token for the pool without the holder.
   static Pool ForWriter(const proto::FileStatus& status, const std::string& user, const std::string& client_name);
   // kInvalidArgument for a block that no gateway has handed out.
   static Result<Pool> Of(const hadoop::Block& block);

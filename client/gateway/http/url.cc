@@ -43,10 +43,9 @@ Result<Url> Url::Parse(std::string_view target) {
   while (!target.empty()) {
     std::string_view parameter = TakeUntil('&', &target);
     const std::string_view encoded_name = TakeUntil('=', &parameter);
-    const auto name = PercentDecoded(encoded_name, true, encoded_name);
-    auto value = PercentDecoded(parameter, true, encoded_name);
-    if (!name || !value) return Fail(name ? value.error() : name.error());
-    url.parameters_.emplace_back(Lowered(*name), std::move(*value));
+    PICKET_ASSIGN(name, PercentDecoded(encoded_name, true, encoded_name));
+    PICKET_ASSIGN(value, PercentDecoded(parameter, true, encoded_name));
+    url.parameters_.emplace_back(Lowered(name), std::move(value));
   }
   return url;
 }

@@ -99,10 +99,6 @@ Task<Result<Opened>> OpenForReading(WebCall& call) {
   co_return Opened{(*reader)->status(), *length};
 }
 
-PieceStream ReaderOf(WebCall& call, const proto::FileStatus& file, uint64_t begin, uint64_t end) {
-  return call.actor.context.ReadRange(call.actor.fs, file, {begin, end});
-}
-
 Status RefuseRange(const WebCall& call, uint64_t length) {
   const Error error(Code::kShort,
                     fmt::format("'{}': the Range is outside its {} bytes", call.actor.request.path, length));
@@ -139,7 +135,8 @@ Task<Status> OpenOp(WebCall& call) {
     const auto part = RequestedRange(call.http.request(), length, ETagOf(file->status));
     const auto [begin, end] = part.value_or(HttpRange{0, length});
     if (part && begin == end) co_return RefuseRange(call, length);
-    PieceStream range = ReaderOf(call, file->status, offset + begin, offset + (call.http.head_only() ? begin : end));
+    const PieceStream::Range sent{offset + begin, offset + (call.http.head_only() ? begin : end)};
+    PieceStream range = call.actor.context.ReadRange(call.actor.fs, file->status, sent);
     Result<ChunkBytes> piece;
     if (!range.done()) piece = co_await range.Next();
     if (!piece && piece.error().code == Code::kNotFound && attempt < kOpenAttempts) continue;  // it was just replaced
@@ -169,7 +166,9 @@ Task<Status> ChecksumOp(WebCall& call) {
   if (!second) co_return co_await Redirect(call);
   const auto slot = co_await call.actor.context.BeginStream(call.actor.fs.call().user, StreamKind::kDownload);
   if (!slot) co_return Fail(slot.error());
-  const auto read = [&](PieceStream::Range range) { return ReaderOf(call, file.status, range.begin, range.end); };
+  const auto read = [&](PieceStream::Range range) {
+    return call.actor.context.ReadRange(call.actor.fs, file.status, range);
+  };
   const auto checksum =
       co_await ComputeFileChecksum(call.actor.path, file.length, file.status.chunk_size(), /*composite=*/false, read);
   if (!checksum) co_return Fail(WhileReading(call, checksum.error()));

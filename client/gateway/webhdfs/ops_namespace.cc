@@ -148,8 +148,7 @@ Task<Status> TrashRootsOp(WebCall& call) {
 }
 
 Task<Status> ServerDefaultsOp(WebCall& call) {
-  proto::GatewaysResponse cluster;
-  PICKET_CO_TRY(co_await AsStatus(call.actor.fs.Gateways(/*defaults_only=*/true), &cluster));
+  PICKET_CO_ASSIGN(cluster, co_await call.actor.fs.Gateways(/*defaults_only=*/true));
   co_return call.Answer({{"FsServerDefaults",
                           {{"blockSize", cluster.default_chunk_size()},
                            {"bytesPerChecksum", kCrcUnit},

@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <boost/algorithm/string/case_conv.hpp>
 #include <vector>
 
 #include "client/gateway/auth/kerberos/name_rules.h"
+#include "common/base/ascii.h"
 #include "common/base/printable.h"
 
 namespace picket::gateway {
@@ -19,7 +19,7 @@ Result<KerberosPrincipal> FindOwnPrincipal(std::string_view setting, std::string
                 fmt::format("kerberos_principal ({}) must be service/host or service/host@REALM, such as nn/_HOST",
                             Printable(setting)));
   }
-  if (wanted->host == "_HOST") wanted->host = boost::to_lower_copy(std::string(host));
+  if (wanted->host == "_HOST") wanted->host = Lowered(host);
   std::vector<KerberosPrincipal> found;
   for (const std::string& name : keytab) {
     const auto held = ParseKerberosPrincipal(name);
