@@ -5,9 +5,6 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-#include <array>
-#include <initializer_list>
-
 #include "common/base/check.h"
 #include "common/base/coding.h"
 #include "common/base/hex.h"
@@ -19,17 +16,6 @@ namespace picket {
 namespace {
 
 constexpr uint64_t kMaxSecretFileBytes = 64 << 10;
-
-bool HexDecode(std::string_view hex, std::string* out) {
-  if (hex.size() % 2 != 0) return false;
-  out->clear();
-  for (size_t i = 0; i < hex.size(); i += 2) {
-    uint64_t byte = 0;
-    if (!FromHex(hex.substr(i, 2), &byte)) return false;
-    out->push_back(static_cast<char>(byte));
-  }
-  return true;
-}
 
 // Undoes what a chat or a mail does to the file. Its values contain none of these characters.
 std::string WithoutPasteMarks(std::string_view text) {
@@ -55,12 +41,7 @@ bool Proves(std::string_view proof, const std::string& expected) {
 }
 
 std::string Proof(const ClusterSecret& secret, std::initializer_list<std::string_view> fields) {
-  std::string message;
-  for (const std::string_view field : fields) {
-    PutFixed(&message, static_cast<uint32_t>(field.size()));
-    message += field;
-  }
-  return HmacSha256(secret.key, message);
+  return HmacSha256(secret.key, WithLengths(fields));
 }
 
 }  // namespace
@@ -95,9 +76,9 @@ Task<Result<ClusterSecret>> LoadClusterSecret(Fs* fs, std::string path) {
   ClusterSecret secret;
   auto values = ParseToml(*text, path);
   if (!values) values = ParseToml(WithoutPasteMarks(*text), path);
+  if (values && values->contains("key")) secret.key = BytesFromHex(values->at("key").text).value_or("");
   const bool well_formed = values && values->size() == 2 && values->contains("cluster") && values->contains("key") &&
-                           IsClusterId(values->at("cluster").text) &&
-                           HexDecode(values->at("key").text, &secret.key) && secret.key.size() == kSecretBytes;
+                           IsClusterId(values->at("cluster").text) && secret.key.size() == kSecretBytes;
   if (!well_formed) {
     co_return Fail(Error(Code::kInvalidArgument, path + " is not a cluster secret: it needs a line `cluster` with 16 hex digits "
                                                         "and a line `key` with 64")
@@ -111,6 +92,15 @@ Task<Status> SaveClusterSecret(Fs* fs, std::string path, ClusterSecret secret) {
   const bool exists = co_await fs->Exists(path);
   if (exists) co_return Fail(Code::kAlreadyExists, path + " exists: a cluster secret is never overwritten");
   co_return co_await WriteFileAtomic(fs, path, FormatClusterSecret(secret));
+}
+
+std::string WithLengths(std::initializer_list<std::string_view> fields) {
+  std::string out;
+  for (const std::string_view field : fields) {
+    PutFixed(&out, static_cast<uint32_t>(field.size()));
+    out += field;
+  }
+  return out;
 }
 
 std::string Sha256(std::string_view bytes) {

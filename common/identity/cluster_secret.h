@@ -5,6 +5,7 @@
 // side's proof can be played back to it as the other's.
 #pragma once
 
+#include <initializer_list>
 #include <string>
 #include <string_view>
 
@@ -36,6 +37,8 @@ std::string FormatClusterSecret(const ClusterSecret& secret);
 Task<Result<ClusterSecret>> LoadClusterSecret(Fs* fs, std::string path);
 Task<Status> SaveClusterSecret(Fs* fs, std::string path, ClusterSecret secret);
 
+// Each field with its length before it. A label as the first field keeps the kinds of signed bytes apart.
+std::string WithLengths(std::initializer_list<std::string_view> fields);
 std::string HmacSha256(std::string_view key, std::string_view message);
 std::string Sha256(std::string_view bytes);
 // Takes the same time wherever the strings differ.

@@ -153,11 +153,6 @@ Task<Result<std::unique_ptr<FileLock>>> FillDirectory(Fs* fs, std::string dir, s
   co_return Fail(done.error());
 }
 
-std::string Parent(const std::string& dir) {
-  const size_t slash = dir.find_last_of('/');
-  return slash == std::string::npos ? "." : slash == 0 ? "/" : dir.substr(0, slash);
-}
-
 std::string WithoutTrailingSlashes(std::string dir) {
   while (dir.size() > 1 && dir.ends_with('/')) dir.pop_back();
   return dir;
@@ -209,7 +204,7 @@ Task<Status> InitDataDir(Env* env, std::string dir, std::string role, std::strin
   for (auto& [name, content] : files) PICKET_CO_TRY(co_await WriteFileAtomic(&fs, dir + "/" + name, content));
   PICKET_CO_TRY(co_await fs.Rename(dir + "/" + kPendingIdentityFile, identity_path));
   PICKET_CO_TRY(co_await fs.SyncDir(dir));
-  co_return co_await fs.SyncDir(Parent(dir));
+  co_return co_await fs.SyncDir(EnclosingDirectory(dir));
 }
 
 Task<Result<DataDir>> DataDir::Open(Env* env, std::string dir, std::string role) {

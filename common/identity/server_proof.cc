@@ -6,11 +6,7 @@
 namespace picket {
 
 std::string ServerProof(const ClusterSecret& secret, proto::Method method, std::string_view message) {
-  std::string signed_text;
-  for (const std::string_view field : {std::string_view("picket server"), std::string_view(secret.cluster)}) {
-    PutFixed(&signed_text, static_cast<uint32_t>(field.size()));
-    signed_text += field;
-  }
+  std::string signed_text = WithLengths({"picket server", secret.cluster});
   PutFixed(&signed_text, static_cast<uint32_t>(method));
   signed_text += message;
   return HmacSha256(secret.key, signed_text);

@@ -10,18 +10,6 @@
 namespace picket {
 namespace {
 
-// Each field with its length before it; the label, which comes first, keeps the kinds apart.
-std::string Labelled(std::string_view label, std::initializer_list<std::string_view> fields) {
-  std::string out;
-  auto put = [&out](std::string_view field) {
-    PutFixed(&out, static_cast<uint32_t>(field.size()));
-    out += field;
-  };
-  put(label);
-  for (const std::string_view field : fields) put(field);
-  return out;
-}
-
 std::string Numbers(std::initializer_list<uint64_t> numbers) {
   std::string out;
   for (const uint64_t number : numbers) PutFixed(&out, number);
@@ -32,26 +20,25 @@ std::string SignedBytes(const std::string& cluster, const proto::WriteToken& t) 
   const std::string numbers = Numbers({t.inode(), t.chunk(), t.version(), t.generation(), t.holder(),
                                        static_cast<uint64_t>(t.mode()), t.key()});
   // Without a user, the bytes are those that the first release signs.
-  if (t.user().empty()) return Labelled("picket write token", {cluster, numbers});
-  return Labelled("picket write token", {cluster, numbers, t.user()});
+  if (t.user().empty()) return WithLengths({"picket write token", cluster, numbers});
+  return WithLengths({"picket write token", cluster, numbers, t.user()});
 }
 
 std::string SignedBytes(const std::string& cluster, const proto::ReadToken& t) {
-  return Labelled("picket read token",
-                  {cluster, Numbers({t.chunk(), static_cast<uint64_t>(t.expires_ns()), t.key()}), t.user()});
+  return WithLengths({"picket read token",
+                      cluster, Numbers({t.chunk(), static_cast<uint64_t>(t.expires_ns()), t.key()}), t.user()});
 }
 
 std::string SignedBytes(const proto::Sequencer& s) {
-  return Labelled("picket sequencer",
-                  {s.cluster(), s.path(), Numbers({s.inode(), static_cast<uint64_t>(s.mode()), s.generation(),
-                                                   s.holder(), s.key()})});
+  return WithLengths({"picket sequencer", s.cluster(), s.path(),
+                      Numbers({s.inode(), static_cast<uint64_t>(s.mode()), s.generation(), s.holder(), s.key()})});
 }
 
 std::string Subkey(const ClusterSecret& secret, std::string_view label) {
-  return HmacSha256(secret.key, Labelled(label, {secret.cluster}));
+  return HmacSha256(secret.key, WithLengths({label, secret.cluster}));
 }
 
-std::string SealAad(uint64_t id) { return Labelled("picket token key", {Numbers({id})}); }
+std::string SealAad(uint64_t id) { return WithLengths({"picket token key", Numbers({id})}); }
 std::string SealKey(const ClusterSecret& secret) { return Subkey(secret, "picket sealing of token keys"); }
 
 Error Expired(std::string what, uint64_t key, const TokenKeyRing& ring) {
@@ -152,8 +139,8 @@ Status Verify(const std::string& cluster, const TokenKeyRing& ring, const proto:
 
 std::string ForwardProof(const ClusterSecret& secret, const Forwarding& f) {
   return HmacSha256(Subkey(secret, "picket forwarding"),
-                    Labelled("picket forward", {Numbers({f.chunk.value, f.version.value, f.generation.value,
-                                                         f.receiver.value, f.boot.value})}));
+                    WithLengths({"picket forward", Numbers({f.chunk.value, f.version.value, f.generation.value,
+                                                            f.receiver.value, f.boot.value})}));
 }
 
 }  // namespace picket

@@ -233,13 +233,8 @@ Task<Result<Enrolment>> EnrolBySecret(Env* env, MasterChannel* master, proto::Me
 
 std::string EnrolmentProof(const ClusterSecret& secret, std::string_view public_key,
                            const proto::CertificateResponse& response) {
-  std::string text = "picket enrolment";
-  for (const std::string_view field : {public_key, std::string_view(response.chain()),
-                                       std::string_view(response.trusted()), std::string_view(response.masters())}) {
-    PutFixed(&text, static_cast<uint32_t>(field.size()));
-    text += field;
-  }
-  return HmacSha256(secret.key, text + response.state().SerializeAsString());
+  const std::string fields = WithLengths({public_key, response.chain(), response.trusted(), response.masters()});
+  return HmacSha256(secret.key, "picket enrolment" + fields + response.state().SerializeAsString());
 }
 
 Task<Result<Enrolment>> RenewCredentials(Env* env, MasterChannel* master, std::vector<std::string> addresses) {

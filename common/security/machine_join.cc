@@ -18,13 +18,12 @@ Status CheckMachineHost(const std::string& host) {
 }
 
 Result<proto::Invitation> ParseMachineInvitation(std::string_view text, const std::string& masters) {
-  auto invitation = ParseInvitation(text);
-  if (!invitation) return invitation;
-  if (invitation->machine_roles().empty()) {
+  PICKET_ASSIGN(invitation, ParseInvitation(text));
+  if (invitation.machine_roles().empty()) {
     return Fail(Error(Code::kInvalidArgument, "this invitation is for 'picket login' or 'picket-chunkserver init'")
                     .WithNextStep("make one for a machine with 'picket cluster invite'"));
   }
-  if (!masters.empty()) invitation->set_masters(masters);
+  if (!masters.empty()) invitation.set_masters(masters);
   return invitation;
 }
 

@@ -262,11 +262,4 @@ Result<std::string> FromDer(std::string_view der) {
   return Pem(parsed);
 }
 
-std::string Sha256(std::string_view bytes) {
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  unsigned size = 0;
-  PICKET_CHECK(EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, EVP_sha256(), nullptr) == 1);
-  return {reinterpret_cast<const char*>(digest.data()), size};
-}
-
 }  // namespace picket::pki

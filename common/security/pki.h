@@ -8,6 +8,7 @@
 #include "common/base/error.h"
 #include "common/env/peer.h"
 #include "common/env/task.h"
+#include "common/identity/cluster_secret.h"
 
 namespace picket::pki {
 
@@ -79,6 +80,6 @@ std::string ForOtherClients(std::string_view pem);
 
 Result<std::string> ToDer(std::string_view certificate);
 Result<std::string> FromDer(std::string_view der);
-std::string Sha256(std::string_view bytes);
+using picket::Sha256;
 
 }  // namespace picket::pki

@@ -41,10 +41,8 @@ class RecordPacker {
     std::array<std::byte, kFileBytesPerRead> bytes;
     const int fd = static_cast<const PosixFile*>(slice.file.get())->fd();
     size = std::min({size, slice.size - skip, bytes.size() - filled_});
-    ssize_t read = 0;
-    do {
-      read = ::pread(fd, bytes.data(), size, static_cast<off_t>(slice.offset + skip));
-    } while (read < 0 && errno == EINTR);
+    const auto offset = static_cast<off_t>(slice.offset + skip);
+    const ssize_t read = RetryOnEintr([&] { return ::pread(fd, bytes.data(), size, offset); });
     if (read < 0) return Fail(Code::kConnectionLost, std::generic_category().message(errno));
     if (read == 0) return Fail(Code::kConnectionLost, "a file to send is shorter than its slice");
     PICKET_TRY(Add(std::span(bytes).first(static_cast<size_t>(read))));
