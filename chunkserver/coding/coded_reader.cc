@@ -68,11 +68,6 @@ Task<Result<std::optional<RpcReply>>> CodedReader::ReadOwn(const proto::ReadRequ
   co_return CodedReadReply(length, range.begin, crcs, std::move(payload));
 }
 
-Task<Result<std::optional<RpcReply>>> CodedReader::ReadNamed(const proto::ReadRequest* request,
-                                                             ProgressReport progress) {
-  return ReadOwn(request, ChunkId(request->fragment()), std::move(progress));
-}
-
 Task<Result<RpcReply>> CodedReader::ReadAnywhere(const proto::ReadRequest* request, Deadline deadline) {
   PICKET_CO_ASSIGN(locations, co_await locator_.Find(ChunkId(request->chunk()), Version(request->version())));
   const CodedChunk& of = locations->of();

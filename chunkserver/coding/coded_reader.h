@@ -26,8 +26,9 @@ class CodedReader {
 
   // In all of these, the request outlives the task.
   //
-  // The response from the fragment that the request names. Nothing if that is in order, but lacks the piece.
-  Task<Result<std::optional<RpcReply>>> ReadNamed(const proto::ReadRequest* request, ProgressReport progress);
+  // The response from `fragment`, which is stored here. Nothing if that is in order, but lacks the piece.
+  Task<Result<std::optional<RpcReply>>> ReadOwn(const proto::ReadRequest* request, ChunkId fragment,
+                                                ProgressReport progress);
   // The response from wherever the piece is.
   Task<Result<RpcReply>> ReadAnywhere(const proto::ReadRequest* request, Deadline deadline);
   // The same request for the replica of the named fragment: its part of the range, or all of it if the range is the
@@ -41,9 +42,6 @@ class CodedReader {
   ReplicaSource& source() { return source_; }
 
  private:
-  // Nothing if the fragment lacks the piece.
-  Task<Result<std::optional<RpcReply>>> ReadOwn(const proto::ReadRequest* request, ChunkId fragment,
-                                                ProgressReport progress);
   bool Has(ChunkId fragment) const;
 
   ReplicaStore& store_;

@@ -8,6 +8,7 @@
 #include "chunkserver/coding/erasure_codec.h"
 #include "common/base/mutation.h"
 #include "common/env/compute.h"
+#include "common/env/zeros.h"
 
 namespace picket::cs {
 namespace {
@@ -25,17 +26,13 @@ struct StripeWork {
       result.crcs = PieceCrcs(stripe.offset, result.bytes.view());
       if (outputs[i] >= of.code.data || PICKET_MUTANT(decode_checked)) continue;
       const uint64_t at = of.layout().Begin(outputs[i]) + stripe.offset;
-      if (MatchesTable(*header, at, result.crcs) && IsZero(buffers[i].view().substr(result.bytes.size()))) continue;
+      if (MatchesTable(*header, at, result.crcs) && IsAllZeros(buffers[i].view().substr(result.bytes.size()))) continue;
       return Fail(Error(Code::kCorrupt, fmt::format("chunk {}: the decoded bytes at {} of fragment {} do not match the "
                                                     "chunk's checksums",
                                                     ToString(of.chunk), stripe.offset, outputs[i]))
                       .WithDetail(ErrorDetail::kDecodeMismatch));
     }
     return results;
-  }
-
-  static bool IsZero(std::string_view bytes) {
-    return bytes.empty() || (bytes.front() == '\0' && bytes.starts_with(bytes.substr(1)));
   }
 
   ErasureCodec codec;

@@ -55,7 +55,7 @@ Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
 Task<Result<RpcReply>> ReadService::ReadBlocks(const RpcRequest* request) {
   const auto& r = request->As<proto::ReadRequest>();
   if (NamesFragment(r)) {
-    auto own = co_await coded_.ReadNamed(&r, request->deadline.progress);
+    auto own = co_await coded_.ReadOwn(&r, ChunkId(r.fragment()), request->deadline.progress);
     if (!own) co_return Fail(Blame(std::move(own).error()));
     if (*own) co_return std::move(**own);
   }

@@ -24,9 +24,8 @@ Result<std::shared_ptr<Salvager>> SalvageReader::SalvagerOf(const proto::ChunkCo
   std::string serialized = copies.SerializeAsString();
   const Kept* kept = kept_.Find(copies.chunk());
   if (kept != nullptr && kept->copies == serialized && env_.Now() < kept->since + kKeptFor) return kept->salvager;
-  auto salvager = Salvager::For(reader_, copies);
-  if (!salvager) return salvager;
-  kept_.Put(copies.chunk(), {.copies = std::move(serialized), .since = env_.Now(), .salvager = *salvager});
+  PICKET_ASSIGN(salvager, Salvager::For(reader_, copies));
+  kept_.Put(copies.chunk(), {.copies = std::move(serialized), .since = env_.Now(), .salvager = salvager});
   return salvager;
 }
 
