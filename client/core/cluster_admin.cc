@@ -12,25 +12,15 @@
 namespace picket {
 namespace {
 
-Task<Result<proto::QuarantineResponse>> AllPages(FileSystem* fs, proto::QuarantineRequest request) {
-  proto::QuarantineResponse all;
+template <class Response, class Request>
+Task<Result<Response>> AllPages(FileSystem* fs, proto::Method method, Request request) {
+  Response all;
   do {
     request.set_after(all.next());
-    PICKET_CO_ASSIGN(page, co_await fs->Change<proto::QuarantineResponse>(proto::QUARANTINE, request));
+    PICKET_CO_ASSIGN(page, co_await fs->Change<Response>(method, request));
     all.clear_next();
     all.MergeFrom(page);
-  } while (!all.next().empty());
-  co_return all;
-}
-
-Task<Result<proto::AdoptResponse>> AllPages(FileSystem* fs, proto::AdoptRequest request) {
-  proto::AdoptResponse all;
-  do {
-    request.set_after(all.next());
-    PICKET_CO_ASSIGN(page, co_await fs->Change<proto::AdoptResponse>(proto::ADOPT, request));
-    all.clear_next();
-    all.MergeFrom(page);
-  } while (all.next() != 0);
+  } while (all.next() != Response::default_instance().next());
   co_return all;
 }
 
@@ -61,7 +51,7 @@ Task<Result<proto::BalanceResponse>> ClusterAdmin::Balance(const proto::BalanceR
 }
 
 Task<Result<proto::QuarantineResponse>> ClusterAdmin::Quarantine(proto::QuarantineRequest request) {
-  return AllPages(fs_, std::move(request));
+  return AllPages<proto::QuarantineResponse>(fs_, proto::QUARANTINE, std::move(request));
 }
 
 // Asking again changes nothing more: no answer need be remembered.
@@ -121,7 +111,7 @@ Task<Result<proto::SummaryResponse>> ClusterAdmin::BoundedSummary(std::string pa
 }
 
 Task<Result<proto::AdoptResponse>> ClusterAdmin::Adopt(proto::AdoptRequest request) {
-  return AllPages(fs_, std::move(request));
+  return AllPages<proto::AdoptResponse>(fs_, proto::ADOPT, std::move(request));
 }
 
 Task<Result<proto::MendChunkResponse>> ClusterAdmin::MendChunk(uint64_t chunk, uint64_t source, bool recover) {
