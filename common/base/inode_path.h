@@ -1,5 +1,5 @@
 // A path in a request may begin at an inode instead of the root: "inode:4294967298" or "inode:4294967298/a/b".
-// The ID is decimal. Masters before release 0.3.0 refuse such a path, because it is not absolute.
+// The ID is decimal.
 #pragma once
 
 #include <charconv>
@@ -29,7 +29,7 @@ inline std::optional<InodePath> ParseInodePath(std::string_view path, std::strin
 }
 
 // As the directory descriptor of openat(2): "at:4294967298" or "at:4294967298/a/b". The caller needs no right to list
-// the directories above, because no answer names them. Needs the master's feature LINKS.
+// the directories above, because no answer names them.
 inline constexpr std::string_view kAtPathPrefix = "at:";
 
 inline std::string PathAt(uint64_t inode, std::string_view relative = {}) {

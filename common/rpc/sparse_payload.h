@@ -1,8 +1,8 @@
 // Keeps runs of zeros off the network. Callers and handlers see only whole payloads, and their checksums cover the
 // zeros.
 //
-// A peer is sent sparse payloads only after it has set RpcHeader::accepts_sparse on that connection, which releases up
-// to 0.3.0 never do. File slices are sent as they are.
+// A peer is sent sparse payloads only after it has set RpcHeader::accepts_sparse on that connection.
+// File slices are sent as they are.
 #pragma once
 
 #include <cstddef>
