@@ -38,7 +38,7 @@ class GatewayList {
     int64_t clock_offset_ms = 0;
     std::string load = {};  // a ServerLoad
     std::optional<proto::S3Certificate> s3_certificate = {};
-    std::optional<GatewayReach> reach = {};  // nothing up to release 0.5.0, which reports no `encryption` either
+    std::optional<GatewayReach> reach = {};  // nothing until it has announced itself to this master
     bool cut_off = false;
     EncryptionReports encryption = {};
   };

@@ -15,17 +15,10 @@ void EncryptionSurvey::Add(const std::string& server, const EncryptionReports& d
     std::string_view state = "is not encrypted";
     if (directory.kind() != proto::DirectoryEncryption::NONE) state = "is on a disk whose encryption is unknown";
     if (directory.locked()) state = "is locked";
-    Find(fmt::format("the {} {} of {} {}", Printable(directory.purpose()), Printable(directory.path()), server, state));
+    if (++failures_ > kMaxFindingsPerCheck) continue;
+    findings_.push_back(
+        fmt::format("the {} {} of {} {}", Printable(directory.purpose()), Printable(directory.path()), server, state));
   }
-}
-
-void EncryptionSurvey::AddSilent(const std::string& server) {
-  ++silent_;
-  if (required_) Find(server + " runs a release that does not report its encryption");
-}
-
-void EncryptionSurvey::Find(std::string finding) {
-  if (++failures_ <= kMaxFindingsPerCheck) findings_.push_back(std::move(finding));
 }
 
 void EncryptionSurvey::Judge(CheckResults& results) const {
@@ -36,7 +29,6 @@ void EncryptionSurvey::Judge(CheckResults& results) const {
   for (const auto& [kind, count] : directories_) {
     summary += fmt::format("{}{} {}", std::exchange(separator, ", "), count, kind);
   }
-  if (silent_ > 0) summary += fmt::format("; {} too old to tell", CountOf(silent_, "server is", "servers are"));
   if (foreign_etcd_) summary += "; the disks of your own etcd are not examined";
   results["encryption"].set_summary(summary);
 }

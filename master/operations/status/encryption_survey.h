@@ -17,18 +17,13 @@ class EncryptionSurvey {
 
   // `server`: "gateway 10.0.0.7:8020".
   void Add(const std::string& server, const EncryptionReports& directories);
-  // Its release is too old to report them.
-  void AddSilent(const std::string& server);
   void NoteForeignEtcd() { foreign_etcd_ = true; }
   void Judge(CheckResults& results) const;
 
  private:
-  void Find(std::string finding);
-
   bool required_;
   bool foreign_etcd_ = false;
   std::map<std::string_view, uint64_t> directories_;  // by EncryptionName
-  uint64_t silent_ = 0;
   uint64_t failures_ = 0;
   std::vector<std::string> findings_;  // the first of them
 };

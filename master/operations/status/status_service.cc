@@ -377,26 +377,21 @@ void StatusService::AddDirectories(ClusterFacts* facts) const {
 
 void StatusService::AddEncryption(ClusterFacts* facts) const {
   EncryptionSurvey survey(in_.servers.requires_encryption());
-  // Every master and chunkserver has a directory.
-  const auto add = [&survey](const std::string& server, const EncryptionReports& directories) {
-    directories.empty() ? survey.AddSilent(server) : survey.Add(server, directories);
-  };
-  if (own_encryption_ != nullptr) add("master " + facts->activity.cluster().address(), own_encryption_->Report());
+  if (own_encryption_ != nullptr)
+    survey.Add("master " + facts->activity.cluster().address(), own_encryption_->Report());
   for (const proto::GroupStatusResponse& standby : facts->standbys) {
-    if (standby.has_self()) add("master " + standby.self().address(), standby.encryption());
+    if (standby.has_self()) survey.Add("master " + standby.self().address(), standby.encryption());
   }
   if (!facts->group.group().empty() && !facts->group.etcd_managed()) survey.NoteForeignEtcd();
   for (const auto& [id, server] : in_.servers.all()) {
     if (in_.servers.DutyOf(id) == Duty::kLetGo) continue;
     const std::string name = "chunkserver " + server.endpoint.ToString();
-    if (in_.servers.LivenessOf(server) == Liveness::kLive) add(name, server.space.encryption());
+    if (in_.servers.LivenessOf(server) == Liveness::kLive) survey.Add(name, server.space.encryption());
     // One whose last disk is locked counts as dead.
     if (facts->without_disk.contains(id)) survey.Add(name, server.space.encryption());
   }
   for (const auto& [address, gateway] : in_.gateways.all()) {
-    if (!gateway.listed) continue;
-    const std::string name = "gateway " + address.ToString();
-    gateway.reach ? survey.Add(name, gateway.encryption) : survey.AddSilent(name);
+    if (gateway.listed) survey.Add("gateway " + address.ToString(), gateway.encryption);
   }
   facts->encryption = std::move(survey);
 }

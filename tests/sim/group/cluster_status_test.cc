@@ -138,11 +138,18 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
       {"healthy", [](ClusterFacts& f) { f.damage.emplace_back().second.set_replicas(2); }},
       {"degraded damaged_disks", [](ClusterFacts& f) { f.damage.emplace_back().second.set_replicas(3); }},
       {"degraded gateways", [](ClusterFacts& f) { f.gateway_problems = {"cut off"}; }},
-      {"healthy", [](ClusterFacts& f) { f.encryption.AddSilent("gateway a:1"); }},
+      {"healthy",
+       [](ClusterFacts& f) {
+         EncryptionReports unknown;
+         unknown.Add();
+         f.encryption.Add("gateway a:1", unknown);
+       }},
       {"degraded encryption",
        [](ClusterFacts& f) {
          f.encryption = EncryptionSurvey(/*required=*/true);
-         f.encryption.AddSilent("gateway a:1");
+         EncryptionReports unknown;
+         unknown.Add();
+         f.encryption.Add("gateway a:1", unknown);
        }},
       {"healthy slow_disks", [](ClusterFacts& f) { f.slow_disks = {"slow"}; }},
       {"healthy takeovers",
