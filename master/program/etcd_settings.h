@@ -54,7 +54,7 @@ struct EtcdSettings {
     if (!ca.empty()) {
       PICKET_ASSIGN(credentials, posix::LoadTlsFiles(ca, identity));
       tls = std::make_shared<TlsCredentials>(credentials);
-      connect = EtcdOverSharedTls(tls);
+      connect = EtcdOverTls(tls);
       trusted = credentials.trusted;
     }
     if (addresses.empty() || Into({}).etcd_tls || !HasSecurityState(dir)) return {};

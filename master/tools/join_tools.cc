@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
 #include <set>
 
 #include "common/base/hex.h"
@@ -52,16 +51,6 @@ Result<EtcdMemberSettings> EtcdSettingsOf(const MasterMachine& machine) {
     return Fail(Code::kInvalidArgument, "the master, etcd's clients and etcd's peers need three different ports");
   }
   return settings;
-}
-
-// The settings come last: etcd does not start without them.
-Task<Status> SaveEtcdMember(Env* env, EtcdFiles files, pki::Authority authority, std::vector<Endpoint> endpoints,
-                            EtcdMemberSettings settings) {
-  PICKET_CO_TRY(co_await SaveEtcdAuthority(env, files, std::move(authority)));
-  PICKET_CO_TRY(co_await RenewEtcdIdentity(env, files, settings.client.host, MasterOptions().certificate_lifetime));
-  if (std::ranges::count(endpoints, settings.client) == 0) endpoints.push_back(settings.client);
-  PICKET_CO_TRY(co_await SaveEtcdEndpoints(env, files, std::move(endpoints)));
-  co_return co_await SaveEtcdSettings(env, files, std::move(settings));
 }
 
 Task<Result<std::string>> ConfirmEtcd(Env* env, MasterMachine machine, std::string environment) {
@@ -129,7 +118,8 @@ Task<Status> JoinEtcd(Env* env, MasterMachine machine, proto::Invitation invitat
   if (added.etcd_member_started() && co_await env->fs().Exists(files.environment)) {
     co_return co_await SaveEtcdEndpoints(env, files, endpoints.all());
   }
-  co_return co_await SaveEtcdMember(env, files, authorities->back(), endpoints.all(), std::move(settings));
+  PICKET_CO_TRY(co_await SaveEtcdAuthority(env, files, authorities->back()));
+  co_return co_await SaveEtcdMember(env, files, endpoints.all(), std::move(settings));
 }
 
 }  // namespace
@@ -158,7 +148,8 @@ Task<Result<std::string>> InitEtcd(Env* env, MasterMachine machine, bool anew) {
   settings.data_dir = machine.etcd_data + "/" + settings.new_cluster_token;
   settings.initial_cluster = settings.name + "=" + EtcdUrl(settings.peer);
   const pki::Authority authority = pki::NewAuthority("Picket etcd " + settings.new_cluster_token, env->WallNanos());
-  PICKET_CO_TRY(co_await SaveEtcdMember(env, files, authority, {}, settings));
+  PICKET_CO_TRY(co_await SaveEtcdAuthority(env, files, authority));
+  PICKET_CO_TRY(co_await SaveEtcdMember(env, files, {}, settings));
   co_return fmt::format(
       "{} has the settings of a new etcd\nStart etcd with them, then run 'picket-master group create{}'",
       files.environment, anew ? " --anew" : "");

@@ -49,7 +49,6 @@ Status CheckNewAddress(const StoppedMaster& m, const std::string& from, const st
   return Fail(Error(Code::kConflict, "the group has another master at " + to).WithNextStep("choose another address"));
 }
 
-// The settings come last, because a repeat finds the former address in them.
 Task<Status> MoveEtcdFiles(Env* env, MasterMove move, std::vector<Endpoint> endpoints) {
   const EtcdFiles files(move.dir);
   PICKET_CO_ASSIGN(settings, co_await ReadEtcdSettings(env, files));
@@ -61,10 +60,7 @@ Task<Status> MoveEtcdFiles(Env* env, MasterMove move, std::vector<Endpoint> endp
   std::erase(endpoints, settings.client);
   settings.name = move.to.ToString();
   settings.client.host = settings.peer.host = move.to.host;
-  if (std::ranges::count(endpoints, settings.client) == 0) endpoints.push_back(settings.client);
-  PICKET_CO_TRY(co_await RenewEtcdIdentity(env, files, move.to.host, MasterOptions().certificate_lifetime));
-  PICKET_CO_TRY(co_await SaveEtcdEndpoints(env, files, std::move(endpoints)));
-  co_return co_await SaveEtcdSettings(env, files, std::move(settings));
+  co_return co_await SaveEtcdMember(env, files, std::move(endpoints), std::move(settings));
 }
 
 // The member publishes its new name and client URL by itself, once it has reached a leader.

@@ -31,7 +31,8 @@ class EtcdTlsTest : public KvTest {
         "https");
   }
   void Use(const std::string& identity, const std::string& trusted, const std::string& host = "127.0.0.1") {
-    kv_ = EtcdOverTls({identity, trusted, ""})(env(), {host, process_->endpoint().port});
+    const TlsCredentials credentials{identity, trusted, ""};
+    kv_ = EtcdOverTls(std::make_shared<TlsCredentials>(credentials))(env(), {host, process_->endpoint().port});
   }
 
   PosixFixture files_;
@@ -44,7 +45,8 @@ class EtcdTlsTest : public KvTest {
 TEST_F(EtcdTlsTest, WritesAndReadsAlsoAfterARestart) {
   StartWithTls();
   if (Stopped()) return;
-  kv_ = EtcdOverTls(posix::LoadTlsFiles(ca_file_, Save("client.pem", client_)).value())(env(), process_->endpoint());
+  const TlsCredentials credentials = posix::LoadTlsFiles(ca_file_, Save("client.pem", client_)).value();
+  kv_ = EtcdOverTls(std::make_shared<TlsCredentials>(credentials))(env(), process_->endpoint());
   const std::string value(1 << 20, 'v');
   Txn({.puts = {{"k", value}}});
   process_->Kill();

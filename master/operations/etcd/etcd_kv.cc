@@ -166,11 +166,7 @@ std::unique_ptr<Kv> ConnectEtcd(Env& env, const Endpoint& endpoint) {
   return std::make_unique<EtcdKv>(env, endpoint, nullptr);
 }
 
-KvFactory EtcdOverTls(const TlsCredentials& credentials) {
-  return EtcdOverSharedTls(std::make_shared<const TlsCredentials>(credentials));
-}
-
-KvFactory EtcdOverSharedTls(std::shared_ptr<const TlsCredentials> tls) {
+KvFactory EtcdOverTls(std::shared_ptr<const TlsCredentials> tls) {
   return [tls = std::move(tls)](Env& env, const Endpoint& endpoint) {
     return std::make_unique<EtcdKv>(env, endpoint, tls);
   };

@@ -14,8 +14,7 @@ namespace picket {
 // transaction beyond etcd's limits (by default 128 operations and 1.5 MiB) are kInvalidArgument.
 std::unique_ptr<Kv> ConnectEtcd(Env& env, const Endpoint& endpoint);
 // The same over TLS 1.2 or 1.3. etcd's certificate must name the endpoint's host; a refused handshake is kUnavailable.
-KvFactory EtcdOverTls(const TlsCredentials& credentials);
 // Each new connection uses what `tls` holds at that time.
-KvFactory EtcdOverSharedTls(std::shared_ptr<const TlsCredentials> tls);
+KvFactory EtcdOverTls(std::shared_ptr<const TlsCredentials> tls);
 
 }  // namespace picket

@@ -7,6 +7,7 @@
 #include "common/obs/log.h"
 #include "master/operations/etcd/etcd_addresses.h"
 #include "master/operations/security/authority.h"
+#include "master/options/master_options.h"
 
 namespace picket {
 namespace {
@@ -72,7 +73,11 @@ Task<Status> SaveEtcdEndpoints(Env* env, EtcdFiles files, std::vector<Endpoint> 
   co_return co_await WriteFileAtomic(&env->fs(), files.endpoints, text + "\n");
 }
 
-Task<Status> SaveEtcdSettings(Env* env, EtcdFiles files, EtcdMemberSettings settings) {
+Task<Status> SaveEtcdMember(Env* env, EtcdFiles files, std::vector<Endpoint> endpoints, EtcdMemberSettings settings) {
+  PICKET_CO_TRY(co_await RenewEtcdIdentity(env, files, settings.client.host, MasterOptions().certificate_lifetime));
+  if (!std::ranges::contains(endpoints, settings.client)) endpoints.push_back(settings.client);
+  PICKET_CO_TRY(co_await SaveEtcdEndpoints(env, files, std::move(endpoints)));
+  // The settings come last: etcd does not start without them, and a repeated move finds the former address in them.
   const auto present = co_await ReadFile(&env->fs(), files.environment);
   if (!present && present.error().code != Code::kNotFound) co_return Fail(present.error());
   std::string text = present.value_or(fmt::format(kEtcdEnvironment, files.trusted, files.identity, settings.quota));

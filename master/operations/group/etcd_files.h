@@ -40,10 +40,11 @@ inline std::string EtcdUrl(const Endpoint& at) { return "https://" + at.ToString
 // These three are durable on return.
 Task<Status> SaveEtcdAuthority(Env* env, EtcdFiles files, pki::Authority authority);
 Task<Status> SaveEtcdEndpoints(Env* env, EtcdFiles files, std::vector<Endpoint> endpoints);
-// In an existing file, replaces only the member's name, addresses, data directory and initial cluster.
-Task<Status> SaveEtcdSettings(Env* env, EtcdFiles files, EtcdMemberSettings settings);
+// Renews the member's certificate, and saves the endpoints, including its own, and its settings. In existing settings,
+// replaces only the member's name, addresses, data directory and initial cluster.
+Task<Status> SaveEtcdMember(Env* env, EtcdFiles files, std::vector<Endpoint> endpoints, EtcdMemberSettings settings);
 
-// What SaveEtcdSettings would replace. kInvalidArgument if an edit has left a URL that it does not understand.
+// What SaveEtcdMember would replace. kInvalidArgument if an edit has left a URL that it does not understand.
 Task<Result<EtcdMemberSettings>> ReadEtcdSettings(Env* env, EtcdFiles files);
 
 // Returns the key and the certificate, after replacing one that is missing, due, or not for this host and CA.
