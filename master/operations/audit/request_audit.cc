@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "common/base/ascii.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/identity/sequencer_text.h"
@@ -65,27 +66,9 @@ const AuditedMethod* FindAudited(proto::Method method) {
   return index < methods.size() && methods[index] ? &*methods[index] : nullptr;
 }
 
-std::string_view AuthenticationName(proto::Caller::Authentication authentication) {
-  switch (authentication) {
-    case proto::Caller::SIMPLE:
-      return "simple";
-    case proto::Caller::CERTIFICATE:
-      return "certificate";
-    case proto::Caller::KERBEROS:
-      return "kerberos";
-    case proto::Caller::TOKEN:
-      return "token";
-    case proto::Caller::BLOCK_TOKEN:
-      return "block_token";
-    case proto::Caller::TICKET:
-      return "ticket";
-    case proto::Caller::ACCESS_KEY:
-      return "access_key";
-    case proto::Caller::ANONYMOUS:
-      return "anonymous";
-    default:
-      return "unknown";
-  }
+std::string AuthenticationName(proto::Caller::Authentication authentication) {
+  if (!proto::Caller::Authentication_IsValid(authentication)) return "unknown";
+  return Lowered(proto::Caller::Authentication_Name(authentication));
 }
 
 std::string_view HostOfPeer(std::string_view peer) {

@@ -81,9 +81,8 @@ Result<std::optional<CopyAdopter::Match>> CopyAdopter::Find(ChunkId id, const Re
   if (known) return std::nullopt;
   Match match{.copy = std::move(*copy), .missing = {}};
   for (auto [it, end] = missing_.equal_range(ContentOf(match.copy.record)); it != end; ++it) {
-    const auto record = chunks_.Get(it->second);
-    if (!record) return Fail(record.error());
-    ChunkRow row{.id = it->second, .record = record->value_or(record::Chunk())};
+    PICKET_ASSIGN(record, chunks_.Get(it->second));
+    ChunkRow row{.id = it->second, .record = record.value_or(record::Chunk())};
     if (IsMissing(row) && ContentOf(row.record) == it->first) match.missing.push_back(std::move(row));
   }
   if (match.missing.empty()) return std::nullopt;

@@ -87,15 +87,13 @@ Task<Result<BackupManifest>> ReadBackup(BackupSource* source, TakeRows take) {
   };
   BackupPages pages;
   for (std::string buffer;;) {
-    auto more = co_await ReadAtLeast(source, BackupPages::kHeader, &buffer);
-    if (!more) co_return Fail(more.error());
+    PICKET_CO_TRY(co_await ReadAtLeast(source, BackupPages::kHeader, &buffer));
     if (buffer.empty()) break;
     const std::string header = buffer.substr(0, BackupPages::kHeader);
     const auto size = BackupPages::RowBytes(header);
     if (!size) co_return damaged(size.error().message);
-    more = co_await ReadAtLeast(source, header.size() + *size, &buffer);
-    if (!more) co_return Fail(more.error());
-    if (!*more) co_return damaged("it is truncated");
+    PICKET_CO_ASSIGN(complete, co_await ReadAtLeast(source, header.size() + *size, &buffer));
+    if (!complete) co_return damaged("it is truncated");
     std::string rows = buffer.substr(header.size(), *size);
     buffer.erase(0, header.size() + *size);
     const uint64_t at = pages.bytes() + header.size();

@@ -27,19 +27,17 @@ Task<Status> ClusterGroups::Survey(std::string only) {
   // This key comes first: a group that the listing misses has changed it.
   KvTxn txn;
   txn.reads = {{prefix_ + kCurrentGroupKey}};
-  auto read = co_await journal.Txn(txn, kSurveyTimeout);
-  if (!read) co_return Fail(read.error());
-  for (const KvRow& row : read->rows[0]) {
+  PICKET_CO_ASSIGN(last_created, co_await journal.Txn(txn, kSurveyTimeout));
+  for (const KvRow& row : last_created.rows[0]) {
     current_revision_ = row.mod_revision;
     if (!journal.Parse(row, &current_)) current_.Clear();
   }
   // One key of each group. '0' follows '/'.
   for (std::string from = prefix_;;) {
     txn.reads = {{from, prefix_.substr(0, prefix_.size() - 1) + "0", 1}};
-    read = co_await journal.Txn(txn, kSurveyTimeout);
-    if (!read) co_return Fail(read.error());
-    if (read->rows[0].empty()) co_return Status();
-    const std::string rest = read->rows[0].front().key.substr(prefix_.size());
+    PICKET_CO_ASSIGN(read, co_await journal.Txn(txn, kSurveyTimeout));
+    if (read.rows[0].empty()) co_return Status();
+    const std::string rest = read.rows[0].front().key.substr(prefix_.size());
     const std::string id = rest.substr(0, rest.find('/'));
     from = prefix_ + id + (id == rest ? '\0' : '0');
     if (id == rest || !IsClusterId(id)) continue;

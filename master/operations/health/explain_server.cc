@@ -8,8 +8,6 @@
 
 namespace picket {
 
-ServerId ExplainService::FindServer(const std::string& name) const { return FindKnown(servers_, known_, name); }
-
 namespace {
 
 Redundancy RedundancyWithout(const ChunkView& view, const ChunkRow& chunk, ServerId server) {

@@ -8,6 +8,7 @@
 
 #include "common/base/shell_word.h"
 #include "common/base/volume_paths.h"
+#include "master/chunks/servers/named_server.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/guards/guard_check.h"
@@ -141,7 +142,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::Explain(std::string subject
     if (*record) co_return ExplainChunk(ChunkId(id), **record, PathOf(**record), caller);
     if (!locations_.Of(ChunkId(id)).empty()) co_return ExplainChunk(ChunkId(id), record::Chunk(), "", caller);
   }
-  if (const ServerId server = FindServer(subject)) co_return co_await ExplainServer(server, deadline);
+  if (const ServerId server = FindKnown(servers_, known_, subject)) co_return co_await ExplainServer(server, deadline);
   co_return Fail(
       Error(Code::kNotFound,
             fmt::format("{} is not an absolute path, a known chunk ID or a known chunkserver", Quoted(subject)))

@@ -60,8 +60,6 @@ class ExplainService {
   void AddSession(const Path& path, const SessionTable::Session& session, Page* page) const;
   void AddReplicas(const ChunkRow& chunk, Page* page) const;
   void AddSteps(const ChunkRow& chunk, const ChunkFinding& finding, const std::string& path, Page* page) const;
-  // By id or address; none: 0.
-  ServerId FindServer(const std::string& name) const;
   std::string PathOf(const record::Chunk& record) const;
 
   // explain_coding.cc

@@ -50,10 +50,6 @@ std::string RemedyForClients(const Principals& principals, const std::string& au
   return remedy;
 }
 
-void AppendNames(std::vector<std::string>* to, const std::vector<std::string>& more) {
-  to->insert(to->end(), more.begin(), more.end());
-}
-
 // Empty if `old` cannot vouch for `next`. An intermediate CA is never involved: the limits of its root may be unknown,
 // and a second path would lead HTTPS clients away from that root.
 std::string CrossCertificate(const CertificateAuthority& authority, const pki::Authority& old,
@@ -262,8 +258,8 @@ Task<Status> CaRotation::Retire(bool force) {
     const auto servers = servers_on_old ? std::vector<std::string>() : Holders(old.id(), Among::kServers);
     std::string remedy = RemedyForClients(principals_, old.id(), principals_.ReadAges().passed_ns());
     if (!who.empty() || !servers.empty()) remedy += "; start the servers that are down";
-    AppendNames(&who, clients);
-    AppendNames(&who, servers);
+    who.append_range(clients);
+    who.append_range(servers);
     co_return Fail(WouldLockOut(std::move(who), remedy));
   }
   if (servers_on_old) PICKET_CO_TRY(co_await SignForServers());
@@ -276,7 +272,7 @@ Task<Status> CaRotation::Retire(bool force) {
   };
   while (!settled() && env_.Now() < start + kConfirmTimeout) co_await env_.Sleep(kPollPeriod);
   std::vector<std::string> late = MastersSilentSince(start + kReportDelay);
-  AppendNames(&late, Holders(old.id(), Among::kServers));
+  late.append_range(Holders(old.id(), Among::kServers));
   if (late.empty()) late = options_.waiting_for();
   if (!late.empty() && !force) co_return Fail(WouldLockOut(std::move(late), "start these servers"));
 
@@ -296,8 +292,8 @@ std::vector<std::string> CaRotation::Pending(const proto::SecurityState::Authori
     return Holders(authority.id(), Among::kAll, authority.renewed_serial());
   }
   std::vector<std::string> pending = MastersSilentSince(Mono());
-  AppendNames(&pending, Holders(authority.id(), Among::kClients));
-  AppendNames(&pending, Holders(authority.id(), Among::kServers));
+  pending.append_range(Holders(authority.id(), Among::kClients));
+  pending.append_range(Holders(authority.id(), Among::kServers));
   return pending;
 }
 

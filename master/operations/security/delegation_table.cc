@@ -44,22 +44,21 @@ std::string TokenRowPrefix(DelegationTable::Kind kind, const std::string& owner)
   return std::string(keys::kSecurity) + TraitsOfKind(kind).token_rows + (owner.empty() ? "" : owner + '\0');
 }
 
+std::string NumberedTokenKey(std::string prefix, uint32_t number) {
+  PutBigEndian64(&prefix, number);
+  return prefix;
+}
+
 std::string TokenRowKey(DelegationTable::Kind kind, const std::string& owner, uint32_t number) {
-  std::string key = TokenRowPrefix(kind, owner);
-  PutBigEndian64(&key, number);
-  return key;
+  return NumberedTokenKey(TokenRowPrefix(kind, owner), number);
 }
 
 std::string TokenOwnerKey(DelegationTable::Kind kind, uint32_t number) {
-  std::string key = std::string(keys::kSecurity) + TraitsOfKind(kind).owner_rows;
-  PutBigEndian64(&key, number);
-  return key;
+  return NumberedTokenKey(std::string(keys::kSecurity) + TraitsOfKind(kind).owner_rows, number);
 }
 
 std::string TokenLocksKey(DelegationTable::Kind kind, uint32_t number) {
-  std::string key = std::string(keys::kSecurity) + TraitsOfKind(kind).lock_rows;
-  PutBigEndian64(&key, number);
-  return key;
+  return NumberedTokenKey(std::string(keys::kSecurity) + TraitsOfKind(kind).lock_rows, number);
 }
 
 std::string ImportedRowKey(std::string_view id) { return std::string(keys::kSecurity).append("I").append(id); }
@@ -196,8 +195,7 @@ Result<proto::DelegationToken> DelegationTable::FindByNumber(uint32_t number) {
 
 Status DelegationTable::MakeRoom(Batch* batch, const std::string& owner, int64_t limit, proto::UserSalt* salt) {
   if (salt->tokens() < limit) return {};
-  std::string before_fenced;
-  PutBigEndian64(&before_fenced, kFirstFencedNumber - 1);
+  const std::string before_fenced = NumberedTokenKey("", kFirstFencedNumber - 1);
   PICKET_ASSIGN(page, ReadPage(owner, before_fenced));
   const auto ended = std::ranges::count(page.ended, salt->key_id(), &proto::DelegationToken::key_id);
   if (!PICKET_MUTANT(credential_makes_room)) salt->set_tokens(salt->tokens() - static_cast<uint32_t>(ended));

@@ -26,9 +26,7 @@ EventLog::EventLog(Env& env, MetaStore& store, Options options) : env_(env), sto
     batch->Put(keys::Counter(kEventBytesCounter), keys::EncodeU64(bytes_));
   });
   store_.OnFailure([this] {
-    bool found = false;
-    if (const Status read = ReadCounters(&found); !read)
-      PICKET_LOG(env_, kError, "events: {}", read.error().ToString());
+    if (const auto read = ReadCounters(); !read) PICKET_LOG(env_, kError, "events: {}", read.error().ToString());
   });
 }
 
@@ -36,18 +34,16 @@ Error EventLog::DamagedRow(std::string_view key) {
   return Error(Code::kCorrupt, fmt::format("the events of revision {} do not parse", keys::LastNumber(key)));
 }
 
-Status EventLog::ReadCounters(bool* found) {
+Result<bool> EventLog::ReadCounters() {
   PICKET_ASSIGN(compacted, store_.Get(keys::Counter(kCompactedCounter)));
   PICKET_ASSIGN(bytes, store_.Get(keys::Counter(kEventBytesCounter)));
-  *found = compacted.has_value();
   compacted_ = keys::DecodeU64(compacted.value_or(""));
   bytes_ = keys::DecodeU64(bytes.value_or(""));
-  return {};
+  return compacted.has_value();
 }
 
 Status EventLog::Load(DutyHandle duty) {
-  bool found = false;
-  PICKET_TRY(ReadCounters(&found));
+  PICKET_ASSIGN(found, ReadCounters());
   if (found) return {};
   // New metadata have only activations, and so lack no event.
   if (store_.revision() > store_.activations().size()) compacted_ = store_.revision();

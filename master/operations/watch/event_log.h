@@ -31,7 +31,7 @@ class EventLog {
   static Error DamagedRow(std::string_view key);
 
  private:
-  Status ReadCounters(bool* found);
+  Result<bool> ReadCounters();  // false if the metadata have none yet
   // Stages the removal of a bounded number of rows. True: more may be due.
   Result<bool> TrimSome(DutyHandle duty);
   StepResult Step(const TaskContext& task);

@@ -1,7 +1,5 @@
 #include "master/operations/watch/name_grants.h"
 
-#include <algorithm>
-#include <ranges>
 #include <utility>
 
 #include "common/base/mutation.h"
@@ -10,12 +8,6 @@
 
 namespace picket {
 namespace {
-
-const Batch::Row* LastRowOf(const Batch& batch, const std::string& key) {
-  const auto rows = std::views::reverse(batch.rows());
-  const auto row = std::ranges::find(rows, key, &Batch::Row::key);
-  return row == rows.end() ? nullptr : &*row;
-}
 
 bool IsInOwnVolume(const proto::Caller& caller, const Entry& directory) {
   return caller.volume() == 0 || directory.inode.volume() == caller.volume() || PICKET_MUTANT(name_in_volume);

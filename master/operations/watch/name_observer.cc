@@ -1,7 +1,6 @@
 #include "master/operations/watch/name_observer.h"
 
 #include <algorithm>
-#include <ranges>
 #include <utility>
 
 #include "common/base/mutation.h"
@@ -33,10 +32,9 @@ bool ParseInode(std::string_view row, record::Inode* inode) {
 }
 
 bool StaysLinked(const Batch& batch, InodeId id) {
-  const auto rows = std::views::reverse(batch.rows());
-  const auto row = std::ranges::find(rows, keys::Inode(id), &Batch::Row::key);
+  const Batch::Row* const row = LastRowOf(batch, keys::Inode(id));
   record::Inode inode;
-  return row == rows.end() || (row->value && ParseInode(*row->value, &inode) && Namespace::IsLinked(inode));
+  return row == nullptr || (row->value && ParseInode(*row->value, &inode) && Namespace::IsLinked(inode));
 }
 
 void SortUnique(std::vector<uint64_t>* holders) {
@@ -45,6 +43,11 @@ void SortUnique(std::vector<uint64_t>* holders) {
 }
 
 }  // namespace
+
+const Batch::Row* LastRowOf(const Batch& batch, const std::string& key) {
+  const auto found = std::ranges::find_last(batch.rows(), key, &Batch::Row::key);
+  return found.empty() ? nullptr : &found.front();
+}
 
 NameObserver::NameObserver(Env& env, MetaStore& store, NameLeases& leases) : env_(env), store_(store), leases_(leases) {
   store_.AddHook(BatchHook::kObserver, [this](Batch* batch) {

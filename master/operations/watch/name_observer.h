@@ -12,6 +12,9 @@
 
 namespace picket {
 
+// Null if the batch does not change that row.
+const Batch::Row* LastRowOf(const Batch& batch, const std::string& key);
+
 class NameObserver {
  public:
   NameObserver(Env& env, MetaStore& store, NameLeases& leases);
