@@ -122,7 +122,8 @@ if(PICKET_SANITIZE)
 else()
   # Debian's libstdc++ is too old, so each program has its own. That is hidden from Debian's libraries, which go on using
   # theirs. Both share the unwinder in libgcc_s, and the newer arithmetic that Debian's lacks comes from libgcc.a.
-  add_link_options(-static-libstdc++ LINKER:--exclude-libs,libstdc++.a)
+  add_link_options(-static-libstdc++ LINKER:--exclude-libs,libstdc++.a
+    $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:LINKER:--version-script=${PROJECT_SOURCE_DIR}/deploy/program.map>)
   target_link_libraries(picket_options INTERFACE gcc)
 endif()
 target_link_libraries(picket_options INTERFACE Threads::Threads)
