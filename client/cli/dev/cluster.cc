@@ -15,6 +15,7 @@
 #include "client/cli/dev/server_config.h"
 #include "client/cli/launch/etcd_program.h"
 #include "client/cli/launch/ports.h"
+#include "common/base/error.h"
 
 namespace picket::cli::dev {
 namespace {
@@ -59,7 +60,7 @@ DevResult<> Cluster::Up(const UpOptions& options) {
     if (auto possible = CheckGroup(options, trial); !possible) return possible;
   }
   if (auto made = MakeDirectory(); !made) return made;
-  auto lock = StateLock::Take(layout_);
+  auto lock = LockState(layout_);
   if (!lock) return std::unexpected(lock.error());
   auto state = LoadState(layout_);
   if (!state) return std::unexpected(state.error());
@@ -91,8 +92,7 @@ DevResult<> Cluster::Up(const UpOptions& options) {
     if (const auto program = ServerProgram("gateway"); !program && *options.gateways > 0) {
       return std::unexpected(program.error());
     }
-    bool in_time = true;
-    if (auto stopped = StopAll(state->ResizeGateways(*options.gateways), &in_time); !stopped) return stopped;
+    PICKET_TRY(StopAll(state->ResizeGateways(*options.gateways)));
   }
   if (auto grown = GrowGroup(options, &*state); !grown) return grown;
   if (auto applied = ApplyAdmission(&*state); !applied) return applied;
@@ -167,11 +167,9 @@ void Cluster::StopStarted(const State& state, DevError* error) {
 DevResult<bool> Cluster::Down() {
   const auto state = LoadState(layout_);
   if (!state) return std::unexpected(state.error());
-  auto lock = StateLock::Take(layout_);
+  auto lock = LockState(layout_);
   if (!lock) return std::unexpected(lock.error());
-  bool in_time = true;
-  if (auto stopped = StopAll(state->members, &in_time); !stopped) return std::unexpected(stopped.error());
-  return in_time;
+  return StopAll(state->members);
 }
 
 DevResult<std::vector<MemberStatus>> Cluster::Status() const {
@@ -185,7 +183,7 @@ DevResult<std::vector<MemberStatus>> Cluster::Status() const {
 DevResult<> Cluster::Wipe() {
   const auto state = LoadState(layout_);
   if (!state) return std::unexpected(state.error());
-  auto lock = StateLock::Take(layout_);
+  auto lock = LockState(layout_);
   if (!lock) return std::unexpected(lock.error());
   for (const Member& member : state->members) {
     if (StatusOf(member).run == MemberStatus::Run::kRunning) {
@@ -265,8 +263,8 @@ DevResult<> Cluster::ChoosePorts(State* state) {
     }
     master_moved = master_moved || ((member.role == "master" || member.is_etcd()) && before != 0 && member.port != before);
   }
-  bool in_time = true;
-  return master_moved ? StopAll(state->members, &in_time) : DevResult<>();
+  if (master_moved) PICKET_TRY(StopAll(state->members));
+  return {};
 }
 
 DevResult<> Cluster::WriteConfigs(const State& state) {
@@ -359,11 +357,6 @@ DevResult<> Cluster::AwaitRegistered(const State& state, std::chrono::millisecon
   return WaitUntilRegistered(state, ClientOptionsOf(layout_, state, 0), started_, at_most, ended, waits_for_);
 }
 
-bool Cluster::IsSecure() const {
-  const auto state = LoadState(layout_);
-  return state && state->secure;
-}
-
 MemberStatus Cluster::StatusOf(const Member& member) const {
   MemberStatus status{.member = member};
   const auto process = ReadPidFile(layout_.pid_file(member.name));
@@ -374,7 +367,8 @@ MemberStatus Cluster::StatusOf(const Member& member) const {
 }
 
 // The masters and then etcd last, so that none of the others sees it go.
-DevResult<> Cluster::StopAll(const std::vector<Member>& members, bool* in_time) {
+DevResult<bool> Cluster::StopAll(const std::vector<Member>& members) {
+  bool in_time = true;
   for (std::string_view role : {"gateway", "chunkserver", "master", "etcd"}) {
     std::vector<ProcessId> running;
     for (const Member& member : members) {
@@ -386,11 +380,11 @@ DevResult<> Cluster::StopAll(const std::vector<Member>& members, bool* in_time) 
     if (running.empty()) continue;
     waits_for_(fmt::format("every {} in {} to stop", role, layout_.directory()));
     if (role != "etcd") {
-      *in_time = StopProcesses(running, role == "gateway" ? kGatewayStopGrace : kStopGrace) && *in_time;
+      in_time = StopProcesses(running, role == "gateway" ? kGatewayStopGrace : kStopGrace) && in_time;
       continue;
     }
     // One at a time: a leader waits 7 s to hand over to a member that is stopping too.
-    for (const ProcessId& etcd : running) *in_time = StopProcesses({etcd}, kStopGrace) && *in_time;
+    for (const ProcessId& etcd : running) in_time = StopProcesses({etcd}, kStopGrace) && in_time;
   }
   for (const Member& member : members) {
     const MemberStatus status = StatusOf(member);
@@ -399,7 +393,7 @@ DevResult<> Cluster::StopAll(const std::vector<Member>& members, bool* in_time) 
     }
     unlink(layout_.pid_file(member.name).c_str());
   }
-  return {};
+  return in_time;
 }
 
 }  // namespace picket::cli::dev

@@ -65,7 +65,6 @@ class Cluster {
   DevResult<std::vector<MemberStatus>> Status() const;
   // Their names. A single master is active while it runs; the members of a group are asked.
   std::set<std::string> ActiveMasters(const std::vector<MemberStatus>& members) const;
-  bool IsSecure() const;
   // Removes everything. kExitConflict while something runs.
   DevResult<> Wipe();
 
@@ -93,7 +92,7 @@ class Cluster {
   void StopStarted(const State& state, DevError* error);
   DevResult<> AwaitRegistered(const State& state, std::chrono::milliseconds at_most);
   MemberStatus StatusOf(const Member& member) const;
-  DevResult<> StopAll(const std::vector<Member>& members, bool* in_time);
+  DevResult<bool> StopAll(const std::vector<Member>& members);  // false as for Down
 
   DevResult<> CheckGroup(const UpOptions& options, const State& state) const;
   // Adds masters and etcd to `state`. Adding any stops the cluster.

@@ -8,6 +8,7 @@
 
 #include "client/cli/dev/cluster.h"
 #include "client/cli/launch/ports.h"
+#include "common/base/error.h"
 
 namespace picket::cli::dev {
 namespace {
@@ -56,12 +57,11 @@ DevResult<> Cluster::ApplyAdmission(State* state) {
   const bool owner_only = state->admit.empty() ? !state->secure : state->admit == kAdmitOwner;
   // Logs and settings have the names of files and users, also on a secure cluster.
   for (const std::string_view folder : {"config", "data", "logs"}) {
-    if (auto closed = CloseToOthers(fmt::format("{}/{}", layout_.directory(), folder)); !closed) return closed;
+    PICKET_TRY(CloseToOthers(fmt::format("{}/{}", layout_.directory(), folder)));
   }
-  if (auto closed = owner_only ? CloseToOthers(layout_.directory()) : DevResult<>(); !closed) return closed;
+  if (owner_only) PICKET_TRY(CloseToOthers(layout_.directory()));
   if (std::exchange(state->owner_only, owner_only) != owner_only) {
-    bool in_time = true;
-    if (auto stopped = StopAll(state->members, &in_time); !stopped) return stopped;
+    PICKET_TRY(StopAll(state->members));
     if (!owner_only) {  // for client.toml
       using std::filesystem::perms;
       std::error_code ignored;
@@ -83,7 +83,7 @@ DevResult<> Cluster::MoveEtcdPeersToTls(State* state, std::chrono::milliseconds 
   const std::vector<Member> members = state->WithRole("etcd");
   if (std::ranges::all_of(members, [](const Member& etcd) { return etcd.plain_peer_port == 0; })) return {};
   for (const Member& etcd : members) {
-    if (auto started = StartIfStopped(*state, etcd); !started) return started;
+    PICKET_TRY(StartIfStopped(*state, etcd));
   }
   const auto waits_for = [&]() -> DevResult<std::string> {
     for (const Member& etcd : members) {
@@ -91,9 +91,8 @@ DevResult<> Cluster::MoveEtcdPeersToTls(State* state, std::chrono::milliseconds 
     }
     return "";
   };
-  if (auto moved = Await(*state, wait_at_most, waits_for); !moved) return moved;
-  bool in_time = true;
-  if (auto stopped = StopAll(members, &in_time); !stopped) return stopped;
+  PICKET_TRY(Await(*state, wait_at_most, waits_for));
+  PICKET_TRY(StopAll(members));
   for (const Member& etcd : members) started_.erase(etcd.name);
   for (Member& member : state->members) member.plain_peer_port = 0;
   return SaveState(layout_, *state);

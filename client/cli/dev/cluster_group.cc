@@ -91,20 +91,19 @@ DevResult<> Cluster::CheckGroup(const UpOptions& options, const State& state) co
 DevResult<> Cluster::GrowGroup(const UpOptions& options, State* state) {
   if (options.masters <= state->count("master")) return {};
   // `group create` needs a stopped master, and the other servers read the list of masters when they start.
-  bool in_time = true;
-  if (auto stopped = StopAll(state->members, &in_time); !stopped) return stopped;
+  PICKET_TRY(StopAll(state->members));
   state->GrowRole("master", options.masters);
   state->GrowRole("etcd", std::max<size_t>(options.etcd_members, 1));
   return {};
 }
 
 DevResult<> Cluster::StartGroup(State* state, std::chrono::milliseconds wait_at_most) {
-  if (auto moved = MoveEtcdPeersToTls(state, wait_at_most); !moved) return moved;
+  PICKET_TRY(MoveEtcdPeersToTls(state, wait_at_most));
   for (const Member& etcd : state->WithRole("etcd")) {
-    if (auto started = StartIfStopped(*state, etcd); !started) return started;
+    PICKET_TRY(StartIfStopped(*state, etcd));
   }
   if (!state->group_created) {
-    if (auto created = CreateGroup(state, wait_at_most); !created) return created;
+    PICKET_TRY(CreateGroup(state, wait_at_most));
   }
   std::vector<Member> started;
   std::vector<Member> joining;
@@ -115,7 +114,7 @@ DevResult<> Cluster::StartGroup(State* state, std::chrono::milliseconds wait_at_
       continue;
     }
     secret = layout_.data(master.name) + "/cluster.secret";
-    if (auto running = StartIfStopped(*state, master); !running) return running;
+    PICKET_TRY(StartIfStopped(*state, master));
     if (started_.contains(master.name)) started.push_back(master);
   }
   if (secret.empty()) {
@@ -124,14 +123,13 @@ DevResult<> Cluster::StartGroup(State* state, std::chrono::milliseconds wait_at_
   }
   for (const Member& master : joining) {
     // A new member copies the metadata from the active master.
-    if (auto active = Await(*state, wait_at_most, [&] { return GroupWaitsFor(layout_, *state, {}); }); !active)
-      return active;
+    PICKET_TRY(Await(*state, wait_at_most, [&] { return GroupWaitsFor(layout_, *state, {}); }));
     std::vector<std::string> join = {"group",    "join", "--dir",    layout_.data(master.name),
                                      "--secret", secret, "--master", state->Addresses("master")};
     const std::string ca = std::filesystem::path(secret).replace_filename("security/authority.pem");
     if (state->secure) join.insert(join.end(), {"--ca", ca});
-    if (auto made = MakeDataDirectory(master, join); !made) return made;
-    if (auto running = Start(*state, master); !running) return running;
+    PICKET_TRY(MakeDataDirectory(master, join));
+    PICKET_TRY(Start(*state, master));
     started.push_back(master);
   }
   return Await(*state, wait_at_most, [&] { return GroupWaitsFor(layout_, *state, started); });
@@ -139,7 +137,7 @@ DevResult<> Cluster::StartGroup(State* state, std::chrono::milliseconds wait_at_
 
 DevResult<> Cluster::CreateGroup(State* state, std::chrono::milliseconds wait_at_most) {
   const Member& first = state->master();
-  if (auto ready = InitDirectory(*state, first); !ready) return ready;
+  PICKET_TRY(InitDirectory(*state, first));
   const std::string identity = state->etcd_client_tls() ? layout_.etcd_client_identity() : "";
   const auto etcd_waits_for = [state, &identity]() -> DevResult<std::string> {
     for (const Member& etcd : state->WithRole("etcd")) {
@@ -147,12 +145,12 @@ DevResult<> Cluster::CreateGroup(State* state, std::chrono::milliseconds wait_at
     }
     return "";
   };
-  if (auto ready = Await(*state, wait_at_most, etcd_waits_for); !ready) return ready;
+  PICKET_TRY(Await(*state, wait_at_most, etcd_waits_for));
   say_(fmt::format("{}: creating the group", first.name));
   std::vector<std::string> create = {"group", "create", "--dir", layout_.data(first.name)};
   create.insert(create.end(), {"--etcd", state->Addresses("etcd")});
   if (!identity.empty()) create.insert(create.end(), {"--etcd-ca", layout_.etcd_ca(), "--etcd-identity", identity});
-  if (auto created = RunTool(first, create); !created) return created;
+  PICKET_TRY(RunTool(first, create));
   state->group_created = true;
   return SaveState(layout_, *state);
 }
@@ -167,7 +165,7 @@ DevResult<> Cluster::Await(const State& state, std::chrono::milliseconds at_most
   do {
     for (const Member& member : state.members) {
       if (!started_.contains(member.name)) continue;
-      if (auto running = CheckRunning(member); !running) return running;
+      PICKET_TRY(CheckRunning(member));
     }
     PICKET_ASSIGN(what, waits_for());
     if (what.empty()) return {};

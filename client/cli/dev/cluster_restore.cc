@@ -36,7 +36,7 @@ DevResult<> Cluster::RestoreFirstMaster(const State& state, RestoreSource source
   std::erase_if(servers, [this](const Member& server) { return !HasDirectory(server); });
   if (servers.empty()) return DevFail(kExitNotFound, layout_.directory(), "no chunkserver has a data directory");
   for (const Member& server : servers) {
-    if (auto started = StartIfStopped(state, server); !started) return started;
+    PICKET_TRY(StartIfStopped(state, server));
   }
   const auto waits_for = [&servers]() -> DevResult<std::string> {
     for (const Member& server : servers) {
@@ -46,7 +46,7 @@ DevResult<> Cluster::RestoreFirstMaster(const State& state, RestoreSource source
     }
     return "";
   };
-  if (auto listening = Await(state, wait_at_most, waits_for); !listening) return listening;
+  PICKET_TRY(Await(state, wait_at_most, waits_for));
   source.secret = layout_.data(servers.front().name) + "/cluster-secret.toml";
   source.chunkservers = servers.front().address();
   if (state.secure) {
@@ -60,7 +60,7 @@ DevResult<> Cluster::RestoreFirstMaster(const State& state, RestoreSource source
 }
 
 DevResult<> Cluster::ReplaceMasters(const RestoreSource& source, std::chrono::milliseconds wait_at_most) {
-  const auto lock = StateLock::Take(layout_);
+  const auto lock = LockState(layout_);
   if (!lock) return std::unexpected(lock.error());
   PICKET_ASSIGN(state, LoadState(layout_));
   std::vector<Member> replaced = state.WithRole("master");
@@ -71,18 +71,17 @@ DevResult<> Cluster::ReplaceMasters(const RestoreSource& source, std::chrono::mi
   // It is there if an earlier attempt was interrupted.
   const std::string restored = layout_.data("restored");
   if (std::error_code ignored; !std::filesystem::exists(restored + "/picket.toml", ignored)) {
-    if (auto made = RestoreFirstMaster(state, source, restored, wait_at_most); !made) return made;
+    PICKET_TRY(RestoreFirstMaster(state, source, restored, wait_at_most));
   }
   const std::vector<Member> etcd = state.WithRole("etcd");
-  bool in_time = true;
-  if (auto stopped = StopAll(etcd, &in_time); !stopped) return stopped;
+  PICKET_TRY(StopAll(etcd));
   replaced.insert(replaced.end(), etcd.begin(), etcd.end());
   const std::string lost = layout_.data(fmt::format("lost-{}/", std::time(nullptr)));
   for (const Member& member : replaced) {
-    if (auto moved = MoveIfPresent(layout_.data(member.name), lost + member.name); !moved) return moved;
+    PICKET_TRY(MoveIfPresent(layout_.data(member.name), lost + member.name));
   }
   state.group_created = false;
-  if (auto saved = SaveState(layout_, state); !saved) return saved;
+  PICKET_TRY(SaveState(layout_, state));
   return MoveIfPresent(restored, layout_.data(state.master().name));
 }
 
@@ -94,13 +93,12 @@ DevResult<client::RestoreReport> Cluster::Restore(const RestoreSource& source) {
   PICKET_TRY(Up(up));
   PICKET_ASSIGN(state, LoadState(layout_));
   client::RestoreReport report;
-  const auto finished = Await(state, 2 * up.wait_at_most, [&]() -> DevResult<std::string> {
+  PICKET_TRY(Await(state, 2 * up.wait_at_most, [&]() -> DevResult<std::string> {
     const auto asked = client::GetRestoreReport(ClientOptionsOf(layout_, state, 3000));
     if (!asked) return asked.error().message;
     report = *asked;
     return report.finished ? "" : "the restore, which waits for " + report.waiting_for;
-  });
-  if (!finished) return std::unexpected(finished.error());
+  }));
   return report;
 }
 

@@ -65,8 +65,7 @@ DevResult<> Cluster::ReissueIfDue(const State& state) {
 // A link, so that there is one certificate to renew. An existing login, perhaps as another user, stays.
 DevResult<> Cluster::LogIn(const State& state) {
   if (!state.secure) return {};
-  auto written = WriteFile(layout_.credentials() + "/masters", state.Addresses("master") + "\n");
-  if (!written) return written;
+  PICKET_TRY(WriteFile(layout_.credentials() + "/masters", state.Addresses("master") + "\n"));
   const std::filesystem::path login = LoginPath(layout_);
   std::error_code error;
   if (!login.empty() && !std::filesystem::exists(login, error)) {
@@ -99,13 +98,12 @@ DevResult<> Cluster::Enrol(const State& state, const Member& member) {
       who.names.insert(who.names.end(), {domain, "*." + domain});
   }
   client::Result<std::string> invitation;
-  auto invited = Await(state, UpOptions().wait_at_most, [&]() -> DevResult<std::string> {
+  PICKET_TRY(Await(state, UpOptions().wait_at_most, [&]() -> DevResult<std::string> {
     invitation = client::AddPrincipal(ClientOptionsOf(layout_, state, 500), who);
     if (invitation) return "";
     if (ExitCodeOf(invitation.error().kind) == kExitUnavailable) return "a master to invite " + member.name;
     return SecureSetupFailure(member, invitation.error());
-  });
-  if (!invited) return invited;
+  }));
   if (member.is_gateway()) {
     const auto identity =
         client::Login({.invitation = *invitation, .master = state.Addresses("master"), .directory = directory});
@@ -113,7 +111,7 @@ DevResult<> Cluster::Enrol(const State& state, const Member& member) {
     return {};
   }
   const std::string file = layout_.secret("invitation");
-  if (auto written = WriteSecretFile(file, *invitation); !written) return written;
+  PICKET_TRY(WriteSecretFile(file, *invitation));
   auto made =
       MakeDataDirectory(member, {"init", "--dir", directory, "--join", file, "--master", state.Addresses("master")});
   std::error_code ignored;
@@ -140,7 +138,7 @@ DevResult<> Cluster::MakeEtcdCredentials() const {
                                              .now_ns = now,
                                              .lifetime = kEtcdCertificateLifetime});
     if (!certificate) return DevFail(kExitFailure, file, certificate.error().message);
-    if (auto written = WriteSecretFile(file, key + *certificate); !written) return written;
+    PICKET_TRY(WriteSecretFile(file, key + *certificate));
   }
   return WriteFile(layout_.etcd_ca(), ca.certificate);
 }

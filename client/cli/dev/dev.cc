@@ -63,38 +63,30 @@ const dev::Member* FirstGateway(const std::vector<MemberStatus>& members) {
   return found == members.end() ? nullptr : &found->member;
 }
 
-bool ServesHadoop(const dev::Layout& layout) {
-  auto state = dev::LoadState(layout);
-  return state && (!state->secure || !state->settings["gateway"]["hadoop_users"].empty());
-}
+// For a cluster whose Status has just been read.
+dev::State StateOf(const Cluster& cluster) { return dev::LoadState(cluster.layout()).value_or(dev::State()); }
 
-bool IsOwnerOnly(const Cluster& cluster) {
-  const auto state = dev::LoadState(cluster.layout());
-  return state && state->owner_only;
-}
-
-bool HasOwnS3Certificate(const Cluster& cluster) {
-  auto state = dev::LoadState(cluster.layout());
-  return state && !state->settings["gateway"]["s3_certificate"].empty();
+std::string GatewaySetting(const dev::State& state, const std::string& key, const std::string& otherwise = "") {
+  const auto settings = state.settings.find("gateway");
+  return settings != state.settings.end() && settings->second.contains(key) ? settings->second.at(key) : otherwise;
 }
 
 // Null if there is no gateway, or it does not serve S3.
-Json S3UrlOf(const Cluster& cluster, const dev::Member* gateway) {
-  auto state = dev::LoadState(cluster.layout());
-  if (!state || gateway == nullptr || gateway->s3_port == 0) return Json();
-  const auto& settings = state->settings["gateway"];
-  const std::string address = settings.contains("s3") ? settings.at("s3") : gateway->s3_address();
-  return address.empty() ? Json() : Json((state->secure ? "https://" : "http://") + address);
+Json S3UrlOf(const dev::State& state, const dev::Member* gateway) {
+  if (gateway == nullptr || gateway->s3_port == 0) return Json();
+  const std::string address = GatewaySetting(state, "s3", gateway->s3_address());
+  return address.empty() ? Json() : Json((state.secure ? "https://" : "http://") + address);
 }
 
 void PrintHowToConnect(Context& context, const Cluster& cluster, const std::vector<MemberStatus>& members) {
   const dev::Member* gateway = FirstGateway(members);
-  if (IsOwnerOnly(cluster)) {
+  const dev::State state = StateOf(cluster);
+  if (state.owner_only) {
     context.out.Write("Only its owner and root can connect; picket dev up --admit all changes that\n");
-  } else if (!cluster.IsSecure()) {
+  } else if (!state.secure) {
     context.out.Write("Every account of this machine can act as any user; picket dev up --admit owner changes that\n");
   }
-  if (cluster.IsSecure()) {
+  if (state.secure) {
     const std::string credentials = cluster.layout().credentials();
     context.out.Print("The cluster is secure. Its superuser's credentials are in {}\n", credentials);
     context.out.Print("To see it in a browser: picket console\n");
@@ -110,7 +102,7 @@ void PrintHowToConnect(Context& context, const Cluster& cluster, const std::vect
     context.out.Print("The console is at http://{}/?user.name={}\n", gateway->http_address(),
                       picket::gateway::PercentEncoded(LocalUserName(::geteuid())));
   }
-  if (const Json s3 = S3UrlOf(cluster, gateway); !s3.is_null() && HasOwnS3Certificate(cluster)) {
+  if (const Json s3 = S3UrlOf(state, gateway); !s3.is_null() && !GatewaySetting(state, "s3_certificate").empty()) {
     context.out.Write("S3 clients connect by a name in s3_certificate; picket s3 key create prints the URL\n");
   } else if (!s3.is_null()) {
     context.out.Print("S3 clients connect to {}, with the settings from picket s3 key create\n", s3.get<std::string>());
@@ -122,7 +114,8 @@ int PrintStatus(Context& context, const Cluster& cluster) {
   if (!members) return Fail(context, members.error());
   const std::string_view overall = Overall(*members);
   const std::set<std::string> active = cluster.ActiveMasters(*members);
-  const bool secure = cluster.IsSecure();
+  const dev::State state = StateOf(cluster);
+  const bool secure = state.secure;
   const std::string scheme = secure ? "https://" : "http://";
   if (context.options.json) {
     Json processes = Json::array();
@@ -140,22 +133,23 @@ int PrintStatus(Context& context, const Cluster& cluster) {
       if (status.member.is_gateway()) {
         processes.back()["data"] = nullptr;
         processes.back()["data_address"] = status.member.data_address();
-        processes.back()["s3"] = S3UrlOf(cluster, &status.member);
+        processes.back()["s3"] = S3UrlOf(state, &status.member);
       }
       if (status.member.role == "master") processes.back()["active"] = active.contains(status.member.name);
       if (status.member.is_etcd()) processes.back()["peer_address"] = status.member.data_address();
     }
     const dev::Member* gateway = FirstGateway(*members);
+    const bool serves_hadoop = !secure || !GatewaySetting(state, "hadoop_users").empty();
     context.out.PrintJson({{"directory", cluster.layout().directory()},
                            {"state", overall},
                            {"master", dev::MasterAddresses(*members)},
-                           {"hdfs", gateway != nullptr && ServesHadoop(cluster.layout()) ? Json("hdfs://" + gateway->address()) : Json()},
+                           {"hdfs", gateway != nullptr && serves_hadoop ? Json("hdfs://" + gateway->address()) : Json()},
                            {"secure_hdfs", gateway != nullptr && secure ? Json("hdfs://" + gateway->address()) : Json()},
                            {"webhdfs", gateway != nullptr ? Json(scheme + gateway->http_address()) : Json()},
-                           {"s3", S3UrlOf(cluster, gateway)},
+                           {"s3", S3UrlOf(state, gateway)},
                            {"client_config", cluster.layout().client_config()},
                            {"secure", secure},
-                           {"admit", IsOwnerOnly(cluster) ? dev::kAdmitOwner : dev::kAdmitAll},
+                           {"admit", state.owner_only ? dev::kAdmitOwner : dev::kAdmitAll},
                            {"credentials", secure ? Json(cluster.layout().credentials()) : Json()},
                            {"processes", std::move(processes)}});
   } else {

@@ -11,7 +11,6 @@
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
-#include <utility>
 
 namespace picket::cli::dev {
 namespace {
@@ -121,29 +120,22 @@ DevResult<> SaveState(const Layout& layout, const State& state) {
   return WriteFile(layout.state_file(), json.dump(2) + "\n");
 }
 
-DevResult<StateLock> StateLock::Take(const Layout& layout) {
+DevResult<LocalFd> LockState(const Layout& layout) {
   const int fd = open(layout.lock_file().c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
   if (fd < 0) return DevFail(kExitFailure, layout.lock_file(), strerror(errno));
-  StateLock lock(fd);
+  LocalFd lock(fd);
   if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
     return DevFail(kExitConflict, layout.directory(), "another picket dev command is running in this directory; wait until it finishes");
   }
   return lock;
 }
 
-StateLock::StateLock(StateLock&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-
-StateLock::~StateLock() {
-  if (fd_ >= 0) close(fd_);
-}
-
 DevResult<> WriteSecretFile(const std::string& path, const std::string& content) {
   unlink(path.c_str());
-  const int fd = open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  const bool written = fd >= 0 && write(fd, content.data(), content.size()) == std::ssize(content) && fsync(fd) == 0;
-  const int error = errno;
-  if (fd >= 0) close(fd);
-  if (!written) return DevFail(kExitFailure, path, fmt::format("could not be written: {}", strerror(error)));
+  const LocalFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  const bool written =
+      fd && write(fd.get(), content.data(), content.size()) == std::ssize(content) && fsync(fd.get()) == 0;
+  if (!written) return DevFail(kExitFailure, path, fmt::format("could not be written: {}", strerror(errno)));
   return {};
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/cli/engine/copy/local_file.h"
 #include "client/cli/launch/result.h"
 #include "client/cli/shell/layout.h"
 
@@ -67,16 +68,7 @@ DevResult<State> LoadState(const Layout& layout);
 DevResult<> SaveState(const Layout& layout, const State& state);
 
 // Held while a command changes the cluster. kExitConflict: another one does.
-class StateLock {
- public:
-  static DevResult<StateLock> Take(const Layout& layout);
-  StateLock(StateLock&& other) noexcept;
-  ~StateLock();
-
- private:
-  explicit StateLock(int fd) : fd_(fd) {}
-  int fd_;
-};
+DevResult<LocalFd> LockState(const Layout& layout);
 
 // Replaces a file's content in one step.
 DevResult<> WriteFile(const std::string& path, const std::string& content);
