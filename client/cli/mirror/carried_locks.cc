@@ -60,9 +60,8 @@ client::Result<> CarriedLocks::Create(const std::string& path, bool directory,
     return std::unexpected(left.error());
   }
   PICKET_TRY(directory ? client_.Mkdir(temporary, /*parents=*/false) : client_.WriteFile(temporary, ""));
-  const auto set = permissions.owner().empty() ? client::Result<>()
-                                               : SetCarriedPermissions(context_, client_, temporary, permissions);
-  return set ? client_.Rename(temporary, path) : set;
+  if (!permissions.owner().empty()) PICKET_TRY(SetCarriedPermissions(context_, client_, temporary, permissions));
+  return client_.Rename(temporary, path);
 }
 
 client::Result<> CarriedLocks::CheckUsable(const client::FileStatus& file, const proto::CarriedLock& lock) const {
@@ -97,8 +96,7 @@ client::Result<> CarriedLocks::Provide(const proto::CarriedLock& lock) const {
     const int above = static_cast<int>(missing.size()) - 1;  // levels above the file
     proto::CarriedLock::Permissions permissions = above == 0 ? lock.file() : proto::CarriedLock::Permissions();
     if (above > 0 && above <= lock.parents_size()) permissions = lock.parents(lock.parents_size() - above);
-    if (auto created = Create(missing.back(), /*directory=*/above > 0, std::move(permissions)); !created)
-      return created;
+    PICKET_TRY(Create(missing.back(), /*directory=*/above > 0, std::move(permissions)));
   }
   return {};
 }

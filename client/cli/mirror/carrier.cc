@@ -91,7 +91,7 @@ client::Result<> SettingsCarrier::CheckQuotas() const {
 }
 
 bool SettingsCarrier::needs_full_round(const std::string& base) const {
-  // A demoted directory has its own settings. Otherwise, the last round may have been one of release 0.5.0.
+  // A demoted directory has its own settings. Otherwise, the copy may date from release 0.5.0, without them.
   if (at_target_.own()) return false;
   const proto::DormantVersion version = at_target_.version.value_or(proto::DormantVersion());
   return version.round() != base || version.max_replication() != rules_.max_replication;
@@ -100,11 +100,7 @@ bool SettingsCarrier::needs_full_round(const std::string& base) const {
 client::Result<> SettingsCarrier::List(const std::string& snapshot) {
   PICKET_ASSIGN(live, ListSettings(source_, options_.source, snapshot));
   // The source may be a copy itself. Guards that it has in force are newer than those.
-  TreeSettings guards;
-  for (const TreeSetting& setting : live) {
-    if (setting.has_guard() || setting.has_volume()) guards.push_back(setting);
-  }
-  settings_ = MergeSettings(guards, MergeSettings(at_source_.settings, live));
+  settings_ = MergeSettings(GuardsAndVolumes(live), MergeSettings(at_source_.settings, live));
   return {};
 }
 
@@ -121,7 +117,7 @@ client::Result<> SettingsCarrier::FollowVolumes() {
     // Only the directory above a volume keeps readers out.
     const auto& parents = setting.volume().lock().parents();
     if (!setting.path().empty() || parents.empty()) continue;
-    if (auto set = SetCarriedPermissions(context_, target_, ParentPath(data), *parents.rbegin()); !set) return set;
+    PICKET_TRY(SetCarriedPermissions(context_, target_, ParentPath(data), *parents.rbegin()));
   }
   return {};
 }
@@ -140,12 +136,11 @@ void SettingsCarrier::NameWhatIsLost() const {
 }
 
 client::Result<> SettingsCarrier::Begin(const std::string& snapshot) {
-  auto done = List(snapshot);
-  if (done) done = FollowVolumes();
-  if (!done || at_target_.version) return done;
-  const auto made =
-      CallMaster(target_, MirrorRequestFor(proto::MirrorRequest::SET_CHANGING, options_.target, options_.lock));
-  return made ? client::Result<>() : std::unexpected(made.error());
+  PICKET_TRY(List(snapshot));
+  PICKET_TRY(FollowVolumes());
+  if (at_target_.version) return {};
+  return OutcomeOf(
+      CallMaster(target_, MirrorRequestFor(proto::MirrorRequest::SET_CHANGING, options_.target, options_.lock)));
 }
 
 client::Result<> SettingsCarrier::Store(const std::string& snapshot) {
@@ -162,7 +157,7 @@ client::Result<> SettingsCarrier::Store(const std::string& snapshot) {
 }
 
 client::Result<> SettingsCarrier::Update(const std::string& base) {
-  if (auto begun = Begin(base); !begun) return begun;
+  PICKET_TRY(Begin(base));
   const bool same = !at_target_.own() && settings_.size() == at_target_.settings.size() &&
                     SettingsNotIn(settings_, at_target_.settings).empty();
   return same ? client::Result<>() : Store(base);

@@ -69,7 +69,7 @@ client::Result<> MirrorDestination::RemoveNote(std::string_view name) const {
 
 client::Result<> MirrorDestination::Guard(bool force) {
   if (guard_) return {};
-  if (auto noted = client_.SetXattr(lock_, {kRoundGuardNote, path_}); !noted) return noted;
+  PICKET_TRY(client_.SetXattr(lock_, {kRoundGuardNote, path_}));
   guard_is_for_round_ = true;
   PICKET_ASSIGN(guard, client_.SetGuard(path_, lock_, force));
   guard_ = guard;
@@ -117,8 +117,7 @@ client::Result<> MirrorDestination::KeepInterrupted(bool limited) {
 }
 
 client::Result<> MirrorDestination::BeginRound(const std::string& base) {
-  auto noted = guard_ ? client_.SetXattr(lock_, {kHolderNote, HolderNote(*guard_)}) : RemoveNote(kHolderNote);
-  if (!noted) return noted;
+  PICKET_TRY(guard_ ? client_.SetXattr(lock_, {kHolderNote, HolderNote(*guard_)}) : RemoveNote(kHolderNote));
   round_ = base;
   return client_.SetXattr(lock_, {kRoundNote, base});
 }

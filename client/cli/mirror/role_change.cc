@@ -124,16 +124,11 @@ client::Result<> RoleChange::Store(const TreeSettings& settings, bool changing) 
 }
 
 client::Result<TreeSettings> RoleChange::StoreSettingsInForce(bool prefer_stored) {
-  auto live = ListSettings(cluster(), path_, "");
-  if (!live) return live;
-  std::erase_if(*live, [](const TreeSetting& setting) { return setting.has_omitted(); });
+  PICKET_ASSIGN(live, ListSettings(cluster(), path_, ""));
+  std::erase_if(live, [](const TreeSetting& setting) { return setting.has_omitted(); });
   // The mirror's guard may replace one that is in force, which must therefore be the stored one.
-  TreeSettings preferred;
-  for (const TreeSetting& setting : *live) {
-    if (!prefer_stored || setting.has_guard() || setting.has_volume()) preferred.push_back(setting);
-  }
-  const auto stored = Store(MergeSettings(preferred, dormant_.settings), /*changing=*/true);
-  return stored ? live : std::unexpected(stored.error());
+  PICKET_TRY(Store(MergeSettings(prefer_stored ? GuardsAndVolumes(live) : live, dormant_.settings), /*changing=*/true));
+  return live;
 }
 
 client::Result<> RoleChange::FreeVolume(const std::string& directory, bool force) const {
@@ -150,7 +145,7 @@ client::Result<> RoleChange::FreeVolume(const std::string& directory, bool force
                                  "stop its service and revoke its grants, or fence them with --force");
   }
   for (const std::string& id : ids) {
-    if (auto revoked = cluster().RevokeVolume(volume.name, id); !revoked) return revoked;
+    PICKET_TRY(cluster().RevokeVolume(volume.name, id));
   }
   return {};
 }
@@ -211,9 +206,7 @@ client::Result<> RoleChange::Withdraw(const TreeSetting& setting) const {
 }
 
 client::Result<> RoleChange::Sleep(bool force) {
-  if (auto covered = dormant_.guarded ? client::Result<>() : Cover(force, /*prefer_stored=*/false); !covered) {
-    return covered;
-  }
+  if (!dormant_.guarded) PICKET_TRY(Cover(force, /*prefer_stored=*/false));
   PICKET_ASSIGN(live, StoreSettingsInForce(/*prefer_stored=*/false));
   for (const TreeSetting& setting : live) {
     if (auto withdrawn = Withdraw(setting); !withdrawn)
@@ -340,9 +333,8 @@ client::Result<TreeSettings> RoleChange::Wake(bool only_guards) {
     if (setting.path().empty() && (setting.has_guard() || setting.has_volume()))
       *activation.mutable_setting() = setting;
   }
-  auto done = OutcomeOf(CallMaster(cluster(), activation));
-  if (done && only_guards) done = Store(SettingsNotIn(dormant_.settings, in_force), /*changing=*/false);
-  if (!done) return std::unexpected(done.error());
+  PICKET_TRY(CallMaster(cluster(), activation));
+  if (only_guards) PICKET_TRY(Store(SettingsNotIn(dormant_.settings, in_force), /*changing=*/false));
   return in_force;
 }
 

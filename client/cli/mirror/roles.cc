@@ -58,8 +58,7 @@ client::Result<client::Snapshot> LastCompleteRound(client::Client& client, const
 client::Result<> ClearGuardOfMirror(client::Client& client, const std::string& path, const std::string& lock) {
   PICKET_ASSIGN(guard, client.GetGuard(path));
   if (!guard || guard->path != path || guard->lock != lock) return {};
-  PICKET_TRY(client.ClearGuard(path));
-  return {};
+  return OutcomeOf(client.ClearGuard(path));
 }
 
 client::Result<> AdmitMirrors(client::Client& client, const std::string& lock) {
@@ -112,21 +111,19 @@ client::Result<> RestoreEntrySettings(Context& context, const ClusterSide& side,
     if (!shown && shown.error().kind != client::ErrorKind::kNotFound) return std::unexpected(shown.error());
     if (!shown || shown->special.kind != client::SpecialKind::kNone) continue;
     const bool directory = shown->type == client::FileType::kDirectory;
-    auto done = CopyEntryState(context, *side.client, *side.client, {.as_stored = true}, source,
-                               PathInTree(last.path, name), directory, /*present=*/true);
-    if (done && directory && whole) {
-      done = side.client->ForEachEntry(source, [&](const client::FileStatus& entry) {
-        pending.emplace_back(JoinPath(name, BaseName(entry.path)), true);
-      });
-    }
-    if (!done) return done;
+    PICKET_TRY(CopyEntryState(context, *side.client, *side.client, {.as_stored = true}, source,
+                              PathInTree(last.path, name), directory, /*present=*/true));
+    if (!directory || !whole) continue;
+    PICKET_TRY(side.client->ForEachEntry(source, [&](const client::FileStatus& entry) {
+      pending.emplace_back(JoinPath(name, BaseName(entry.path)), true);
+    }));
   }
   return {};
 }
 
 client::Result<> UndoUnfinishedRound(Context& context, const ClusterSide& side, MirrorDestination& destination,
                                      const client::Snapshot& last, bool dormant) {
-  if (auto kept = destination.KeepInterrupted(/*limited=*/false); !kept) return kept;
+  PICKET_TRY(destination.KeepInterrupted(/*limited=*/false));
   const auto restored = side.client->RestoreSnapshot(last.content, last.path, /*overwrite=*/true);
   if (restored && restored->failures.empty()) {
     const auto done = dormant ? RestoreEntrySettings(context, side, last) : client::Result<>();
@@ -193,9 +190,8 @@ class Promotion {
   client::Result<> RunLocked(const ClusterSide& side) {
     client::Client& client = *side.client;
     MirrorDestination destination(context_, client, path_, lock_, "");
-    auto done = destination.Load();
-    if (done) done = Load(client);
-    if (!done) return done;
+    PICKET_TRY(destination.Load());
+    PICKET_TRY(Load(client));
     if (!dormant_.version && !promoted_) {
       context_.Warn(path_,
                     "not carried: guards and other settings, since a program of release 0.5.0 or older took "
@@ -203,19 +199,16 @@ class Promotion {
     }
     const bool unfinished = !destination.unfinished_round().empty();
     if (unfinished && last_)
-      done = UndoUnfinishedRound(context_, side, destination, *last_, dormant_.version.has_value());
+      PICKET_TRY(UndoUnfinishedRound(context_, side, destination, *last_, dormant_.version.has_value()));
     RoleChange change(context_, side, path_, lock_, dormant_);
-    if (done) done = change.BeginWaking();
-    if (!done) return done;
+    PICKET_TRY(change.BeginWaking());
     promoted_ = true;
-    done = ReportPromotion(client, path_, lock_);
-    if (done) done = destination.KeepGuard();  // the next step ends it
-    client::Result<TreeSettings> settings;
-    if (!done) return done;
-    if (dormant_.version) settings = change.Wake(/*only_guards=*/false);
-    done = settings ? ClearGuardOfMirror(client, path_, lock_) : std::unexpected(settings.error());
-    if (done) PrintPromoted(context_, path_, last_, unfinished, *settings);
-    return done;
+    PICKET_TRY(ReportPromotion(client, path_, lock_));
+    PICKET_TRY(destination.KeepGuard());  // the next step ends it
+    PICKET_ASSIGN(settings, dormant_.version ? change.Wake(/*only_guards=*/false) : TreeSettings());
+    PICKET_TRY(ClearGuardOfMirror(client, path_, lock_));
+    PrintPromoted(context_, path_, last_, unfinished, settings);
+    return {};
   }
 
  private:
@@ -237,22 +230,21 @@ client::Result<> WakeForgotten(Context& context, const ClusterSide& side, const 
     const auto begun = change.BeginWaking();
     return begun ? OutcomeOf(change.Wake(/*only_guards=*/!dormant.own())) : begun;
   };
-  client::Result<> done;
   if (before.own() || std::ranges::any_of(before.settings, guards)) {
     DormantState needed = before;
     if (!before.own()) std::erase_if(needed.settings, std::not_fn(guards));
-    done = PrepareWaking(context, *side.client, path, needed);
-    if (done) done = UnderMirrorLock(side, lock, wake);
-    if (done) done = AdmitMirrors(*side.client, lock);
+    PICKET_TRY(PrepareWaking(context, *side.client, path, needed));
+    PICKET_TRY(UnderMirrorLock(side, lock, wake));
+    PICKET_TRY(AdmitMirrors(*side.client, lock));
   }
   const auto rest =
       std::ranges::count_if(before.settings, [&](const auto& one) { return !guards(one) && !one.has_omitted(); });
-  if (done && !before.own() && (rest > 0 || before.has_public_objects)) {
+  if (!before.own() && (rest > 0 || before.has_public_objects)) {
     context.Warn(path, fmt::format("its source's quotas, schedules, volumes, bucket settings and public objects stay "
                                    "dormant; 'picket mirror promote {}' puts them in force",
                                    ShellQuoted(path)));
   }
-  return done;
+  return {};
 }
 
 const char* StateOfMirror(const client::MirrorEnd& end) {
@@ -268,7 +260,7 @@ client::Result<> PromoteMirror(Context& context, const ClusterSide& side, const 
   client::Client& client = *side.client;
   PICKET_ASSIGN(lock, LockOfMirror(client, directory));
   Promotion promotion(context, directory.path, lock);
-  if (auto loaded = promotion.Load(client); !loaded) return loaded;
+  PICKET_TRY(promotion.Load(client));
   if (auto file = client.Stat(lock); !file) {
     if (file.error().kind == client::ErrorKind::kNotFound) {
       file.error().next_step =
@@ -276,7 +268,7 @@ client::Result<> PromoteMirror(Context& context, const ClusterSide& side, const 
     }
     return std::unexpected(file.error());
   }
-  if (auto prepared = PrepareWaking(context, client, directory.path, promotion.dormant()); !prepared) return prepared;
+  PICKET_TRY(PrepareWaking(context, client, directory.path, promotion.dormant()));
   auto done = UnderMirrorLock(side, lock, std::bind_front(&Promotion::RunLocked, &promotion));
   // It is still a copy, so its mirror may go on.
   if (!done && IsRefusal(done.error()) && !promotion.promoted()) std::ignore = AdmitMirrors(client, lock);
@@ -297,8 +289,7 @@ client::Result<> DemoteMirror(Context& context, const ClusterSide& side, const M
   if (is_copy) {
     done = OutcomeOf(client.SetGuard(path, *lock, force));
   } else {
-    done = OutcomeOf(client.Mkdir(ParentPath(*lock), /*parents=*/true));
-    if (!done) return done;
+    PICKET_TRY(client.Mkdir(ParentPath(*lock), /*parents=*/true));
     done = UnderMirrorLock(side, *lock, [&](const ClusterSide& locked) -> client::Result<> {
       PICKET_ASSIGN(state, LoadDormant(*locked.client, path));
       return RoleChange(context, locked, path, *lock, std::move(state)).Sleep(force);
@@ -317,14 +308,13 @@ client::Result<> ForgetMirrors(Context& context, const ClusterSide& side, const 
   PICKET_ASSIGN(dormant, record ? LoadDormant(client, path) : std::unexpected(record.error()));
   const client::MirrorEnd end = record->value_or(client::MirrorEnd());
   const std::string lock = end.lock.empty() ? DefaultMirrorLock(path) : end.lock;
-  auto done = WakeForgotten(context, side, path, lock, dormant);
-  if (done) done = ClearGuardOfMirror(client, path, lock);
-  if (done && !ReadMirrorNote(client, lock, kRoundNote).value_or("").empty())
-    done = client.RemoveXattr(lock, kRoundNote);
-  if (done && end.promoted) done = AdmitMirrors(client, lock);
-  if (done) done = client.ReportMirror(client::MirrorEvent::kForgotten, {.path = path});
+  PICKET_TRY(WakeForgotten(context, side, path, lock, dormant));
+  PICKET_TRY(ClearGuardOfMirror(client, path, lock));
+  if (!ReadMirrorNote(client, lock, kRoundNote).value_or("").empty()) PICKET_TRY(client.RemoveXattr(lock, kRoundNote));
+  if (end.promoted) PICKET_TRY(AdmitMirrors(client, lock));
+  PICKET_TRY(client.ReportMirror(client::MirrorEvent::kForgotten, {.path = path}));
   // A mirror that is started again by mistake still finds the promotion.
-  if (!done || !end.promoted) return done;
+  if (!end.promoted) return {};
   return dormant.version ? ReportPromotion(client, path, lock)
                          : client.ReportMirror(client::MirrorEvent::kPromoted, end);
 }

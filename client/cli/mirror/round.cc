@@ -241,19 +241,17 @@ class MirrorRound {
   client::Result<> Begin(MirrorDestination& destination, bool resumed,
                          std::vector<client::SnapshotChange>* unexpected) {
     if (!destination.guarded()) {
-      if (auto guarded = Guard(destination); !guarded) return guarded;
+      PICKET_TRY(Guard(destination));
       PICKET_ASSIGN(until_now, UnexpectedChanges(resumed || options_.overwrite));
       *unexpected = std::move(until_now);
     }
-    client::Result<> done;
     if (!unexpected->empty())
-      done = resumed ? destination.KeepInterrupted(/*limited=*/true) : destination.KeepOverwritten();
-    if (!done) return done;
+      PICKET_TRY(resumed ? destination.KeepInterrupted(/*limited=*/true) : destination.KeepOverwritten());
     has_written_ = true;
-    if (wants_lasting_guard()) done = destination.KeepGuard();
-    if (done) done = destination.BeginRound(RoundMark());
-    if (done) Report(client::MirrorEvent::kBegun);
-    return done;
+    if (wants_lasting_guard()) PICKET_TRY(destination.KeepGuard());
+    PICKET_TRY(destination.BeginRound(RoundMark()));
+    Report(client::MirrorEvent::kBegun);
+    return {};
   }
 
   std::optional<MirroredState> Finish(MirroredState state, MirrorDestination& destination) {

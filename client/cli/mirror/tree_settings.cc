@@ -123,6 +123,11 @@ TreeSettings SettingsNotIn(const TreeSettings& settings, const TreeSettings& oth
   return rest;
 }
 
+TreeSettings GuardsAndVolumes(TreeSettings settings) {
+  std::erase_if(settings, [](const TreeSetting& setting) { return !setting.has_guard() && !setting.has_volume(); });
+  return settings;
+}
+
 std::string DescribeSetting(const TreeSetting& setting, const std::string& top) {
   const TreeSetting::Quota& quota = setting.quota();
   switch (setting.kind_case()) {

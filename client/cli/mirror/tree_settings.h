@@ -42,6 +42,7 @@ client::Result<> StoreDormant(client::Client& client, const std::string& path, c
 TreeSettings MergeSettings(const TreeSettings& preferred, const TreeSettings& others);
 // Those of `settings` that `others` lack, or have with other values.
 TreeSettings SettingsNotIn(const TreeSettings& settings, const TreeSettings& others);
+TreeSettings GuardsAndVolumes(TreeSettings settings);
 // "the guard with the lock /locks/etl"
 std::string DescribeSetting(const proto::TreeSetting& setting, const std::string& top);
 // `path` is absolute, or relative to `top`.
