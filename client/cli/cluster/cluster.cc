@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <ranges>
 
 #include "client/cli/cluster/commands.h"
 #include "client/cli/cluster/status.h"
@@ -42,9 +43,7 @@ std::string ParseRoles(const std::vector<std::string>& lists, setup::SetupOption
 }
 
 std::string ParsePorts(const std::vector<std::string>& ports, setup::SetupOptions& options) {
-  std::vector<std::string> names;
-  names.reserve(options.ports.size());
-  for (const auto& [name, port] : options.ports) names.push_back(name);
+  const auto names = std::views::keys(options.ports);
   for (const std::string& text : ports) {
     const size_t equals = text.find('=');
     const auto port = options.ports.find(text.substr(0, equals));

@@ -10,6 +10,7 @@
 #include <set>
 
 #include "client/cli/output/text.h"
+#include "client/cli/shell/remote_path.h"
 #include "common/base/text_input.h"
 #include "common/env/posix/disk/storage.h"
 #include "common/obs/toml.h"
@@ -19,8 +20,6 @@ namespace {
 
 constexpr uint64_t kMinFreeBytes = 256 << 20;   // the master's default disk_reserve
 constexpr uint64_t kLowFreeBytes = 2ULL << 30;  // etcd's quota, and twice a chunkserver's default reserve
-
-bool IsAtOrBelow(const std::string& path, const std::string& top) { return (path + "/").starts_with(top + "/"); }
 
 std::set<std::string> MountPointsIn(const std::string& table) {
   std::set<std::string> points;
@@ -39,7 +38,7 @@ void CheckFileSystem(Machine& machine, const std::string& directory, bool is_new
   const auto mounted = MountPointsIn("/proc/self/mounts");
   for (const std::string& point : MountPointsIn(machine.host.Path("/etc/fstab"))) {
     std::error_code error;
-    if (!IsAtOrBelow(directory, point) || mounted.contains(std::filesystem::canonical(point, error))) continue;
+    if (!IsWithin(directory, point) || mounted.contains(std::filesystem::canonical(point, error))) continue;
     return machine.plan.Refuse(kExitUnavailable, point, "is in /etc/fstab, but is not mounted; mount it");
   }
   std::filesystem::path existing = directory;
@@ -62,7 +61,7 @@ void CheckUnitCanUse(Machine& machine, const std::string& disk) {
   std::error_code error;
   const std::string real = std::filesystem::canonical(disk, error);
   for (const char* hidden : {"/home", "/root", "/run/user", "/tmp", "/var/tmp"}) {
-    if (!IsAtOrBelow(real, hidden)) continue;
+    if (!IsWithin(real, hidden)) continue;
     return machine.plan.Refuse(kExitUsage, disk,
                                fmt::format("systemd hides {} from the server; mount the disk under /srv", hidden));
   }
@@ -136,7 +135,7 @@ std::string DiskDropIn(const Host& host, const std::vector<std::string>& disks) 
     std::error_code error;
     const std::string real = std::filesystem::weakly_canonical(disk, error);
     for (const char* read_only : {"/usr", "/etc", "/boot", "/efi"}) {
-      if (IsAtOrBelow(real, read_only)) text += fmt::format("ReadWritePaths=-{}\n", disk);
+      if (IsWithin(real, read_only)) text += fmt::format("ReadWritePaths=-{}\n", disk);
     }
   }
   return text;

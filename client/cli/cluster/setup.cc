@@ -27,10 +27,6 @@ constexpr std::chrono::minutes kSkewToRefuse{5};
 
 std::chrono::nanoseconds WallClock() { return std::chrono::system_clock::now().time_since_epoch(); }
 
-bool HasRole(const std::vector<std::string>& roles, const std::string& role) {
-  return std::ranges::count(roles, role) > 0;
-}
-
 DevResult<> CheckOptionsFitRoles(const SetupOptions& options) {
   std::map<std::string, std::string> needs;
   if (!options.disks.empty()) needs["--disk"] = "chunkserver";
@@ -39,11 +35,11 @@ DevResult<> CheckOptionsFitRoles(const SetupOptions& options) {
   if (!options.etcd_ca.empty()) needs["--etcd-ca"] = "master";
   for (const auto& [role, settings] : options.settings) needs["--set " + role] = role;
   for (const auto& [option, role] : needs) {
-    if (HasRole(options.roles, role)) continue;
+    if (std::ranges::contains(options.roles, role)) continue;
     return DevFail(kExitUsage, option,
                    fmt::format("is for a {}, but this machine is to run: {}", role, fmt::join(options.roles, ", ")));
   }
-  if (HasRole(options.roles, "chunkserver") && options.disks.empty()) {
+  if (std::ranges::contains(options.roles, "chunkserver") && options.disks.empty()) {
     return DevFail(kExitUsage, "", "a chunkserver needs its disks; add --disk DIR with the mount point of each");
   }
   return {};
@@ -93,8 +89,8 @@ DevResult<> PlanCreation(Machine& machine) {
         RunAs(host.user, {host.cli, "cluster", "invite", role, "--expires=10m", "--master", machine.masters});
     return invitation ? RedeemFor(machine, *invitation, role) : invitation;
   };
-  if (HasRole(options.roles, "chunkserver")) PlanChunkserver(machine);
-  if (HasRole(options.roles, "gateway")) PlanGateway(machine);
+  if (std::ranges::contains(options.roles, "chunkserver")) PlanChunkserver(machine);
+  if (std::ranges::contains(options.roles, "gateway")) PlanGateway(machine);
   return {};
 }
 
@@ -106,7 +102,7 @@ DevResult<> TakeRoles(SetupOptions& options, const proto::Invitation& invitation
   }
   if (options.roles.empty()) options.roles = offered;
   for (const std::string& role : options.roles) {
-    if (HasRole(offered, role)) continue;
+    if (std::ranges::contains(offered, role)) continue;
     return DevFail(kExitPermission, "",
                    fmt::format("this invitation is not for a {0}; make one with picket cluster invite {0}", role));
   }
@@ -159,7 +155,7 @@ DevResult<> PlanJoining(Context& context, Machine& machine, const std::string& s
   machine.redeem = [&machine, text](const std::string& role) { return RedeemFor(machine, *text, role); };
 
   client::JoiningMachine joining = Applicant(machine, *text);
-  if (HasRole(options.roles, "master")) joining.master_address = machine.At("master").ToString();
+  if (std::ranges::contains(options.roles, "master")) joining.master_address = machine.At("master").ToString();
   const auto asked = WallClock();
   const auto offer = client::CheckMachineInvitation(joining);
   if (offer) CheckOffer(machine, *offer, asked);
@@ -173,11 +169,11 @@ DevResult<> PlanJoining(Context& context, Machine& machine, const std::string& s
   }
   // A machine that has all its credentials can finish after the invitation has ended.
   bool needs_invitation = false;
-  if (HasRole(options.roles, "master")) {
+  if (std::ranges::contains(options.roles, "master")) {
     needs_invitation |= PlanJoiningMaster(machine, joining, offer ? std::optional(*offer) : std::nullopt);
   }
-  if (HasRole(options.roles, "chunkserver")) needs_invitation |= PlanChunkserver(machine);
-  if (HasRole(options.roles, "gateway")) needs_invitation |= PlanGateway(machine);
+  if (std::ranges::contains(options.roles, "chunkserver")) needs_invitation |= PlanChunkserver(machine);
+  if (std::ranges::contains(options.roles, "gateway")) needs_invitation |= PlanGateway(machine);
   if (offer || !needs_invitation) return {};
   auto refusal = FailWith(offer.error());
   if (refusal.error().code == kExitUnavailable) refusal.error().text += kOtherMastersHint;
@@ -220,7 +216,7 @@ void RestoreCluster(Context& context, SetupOptions options) {
 void JoinCluster(Context& context, SetupOptions options, const std::string& source) {
   Machine machine(context, std::move(options));
   if (!SetUp(context, machine, [&] { return PlanJoining(context, machine, source); })) return;
-  if (HasRole(machine.options.roles, "master") && std::ranges::count(machine.masters, ',') == 1) {
+  if (std::ranges::contains(machine.options.roles, "master") && std::ranges::count(machine.masters, ',') == 1) {
     context.out.Print("Join a third master too: etcd needs three members to survive the loss of any one.\n");
   }
   context.out.Print("Next, join the remaining machines. Then, where you are logged in:\n  picket cluster status\n");

@@ -38,9 +38,8 @@ Status PlayOldPrimary(Play& play) {
       "chooses another, and gives the chunk a higher number, its version, which every write must name. Then the old "
       "primary resumes, still believing that it is in charge.");
 
-  play.old_token = writer.grant().token();
   play.old_primary = writer.grant().chain(0);
-  const proto::WriteToken& token = play.old_token;
+  const proto::WriteToken token = writer.grant().token();
   const Endpoint old_place = EndpointOf(play.old_primary);
   const std::string old_name = stage.NameOf(old_place);
   PICKET_TRY(stage.Pause(old_place));

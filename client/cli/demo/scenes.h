@@ -13,7 +13,6 @@ struct Play {
   Story& story;
   RawWriter writer;  // from the third scene on
   proto::Hop old_primary = {};
-  proto::WriteToken old_token = {};
 };
 
 Status PlayPausedJob(Play& play);

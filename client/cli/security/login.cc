@@ -34,9 +34,8 @@ int RunLogin(Context& context, const std::vector<std::string>& args) {
   // A configuration file would hide the local cluster, which is the default as long as there is none.
   login.make_default = !std::filesystem::exists(dev::Layout(dev::DefaultDirectory()).client_config(), ignored);
   const auto identity = client::Login(login);
-  if (!identity) {
-    context.Fail("", identity.error());
-  } else if (context.options.json) {
+  if (!identity) return context.FinishWith("", identity.error());
+  if (context.options.json) {
     PrintIdentity(context, *identity);
   } else {
     if (!identity->warning.empty()) context.Warn("", identity->warning);
@@ -55,9 +54,8 @@ int RunLogout(Context& context, const std::vector<std::string>& args) {
   if (auto code = arguments.Parse(args)) return *code;
   if (!clusters.empty() && clusters.front().empty()) return context.UsageError("an argument is empty");
   const auto removed = client::Logout(context.ClientOptions(), clusters.empty() ? "" : clusters.front());
-  if (!removed) {
-    context.Fail("", removed.error());
-  } else if (context.options.json) {
+  if (!removed) return context.FinishWith("", removed.error());
+  if (context.options.json) {
     context.out.PrintJson({{"removed", *removed}});
   } else {
     context.out.Print("Logged out: removed {}\n", context.out.Name(*removed));
@@ -68,11 +66,9 @@ int RunLogout(Context& context, const std::vector<std::string>& args) {
 int RunWhoAmI(Context& context, const std::vector<std::string>& args) {
   Arguments arguments(context);
   if (auto code = arguments.Parse(args)) return *code;
-  if (const auto identity = client::WhoAmI(context.ClientOptions())) {
-    PrintIdentity(context, *identity);
-  } else {
-    context.Fail("", identity.error());
-  }
+  const auto identity = client::WhoAmI(context.ClientOptions());
+  if (!identity) return context.FinishWith("", identity.error());
+  PrintIdentity(context, *identity);
   return context.Finish();
 }
 

@@ -103,9 +103,8 @@ int RunSecurity(Context& context, const SecurityArguments& arguments) {
     if (verb == "rotate-ca" && arguments.leaked) return client::ReplaceLeakedCa(options);
     return verb == "rotate-ca" ? client::RotateCa(options) : client::RetireCa(options, arguments.force);
   }();
-  if (!status) {
-    context.Fail("", status.error());
-  } else if (context.options.json) {
+  if (!status) return context.FinishWith("", status.error());
+  if (context.options.json) {
     context.out.PrintJson(SecurityAsJson(*status));
   } else if (verb == "confirm-key") {
     context.out.Print("{} can restore this cluster\n", context.out.Name(words[1]));
