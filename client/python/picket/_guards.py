@@ -25,23 +25,13 @@ class GuardCalls(NamespaceCalls):
 
     def guards(self, path: Path = "/") -> list[Guard]:
         """That guard, and those whose directory or lock file is at or below the path, ordered by directory."""
-        found: list[Guard] = []
-        cursor = 0
-        while True:
-            page, cursor = self._call(lambda native: native.list_guards(as_path(path), cursor))
-            found += (Guard(*fields) for fields in page)
-            if not cursor:
-                return sorted(found, key=lambda guard: guard.path)
+        found = self._pages(lambda native, cursor: native.list_guards(as_path(path), cursor), 0)
+        return sorted((Guard(*fields) for fields in found), key=lambda guard: guard.path)
 
     def lock_marks(self, path: Path = "/") -> list[LockMark]:
         """The marks of the locks at and below a path, ordered by lock."""
-        found: list[LockMark] = []
-        cursor = ""
-        while True:
-            page, cursor = self._call(lambda native: native.list_lock_marks(as_path(path), cursor))
-            found += (LockMark(*fields) for fields in page)
-            if not cursor:
-                return sorted(found, key=lambda mark: mark.lock)
+        found = self._pages(lambda native, cursor: native.list_lock_marks(as_path(path), cursor), "")
+        return sorted((LockMark(*fields) for fields in found), key=lambda mark: mark.lock)
 
     def reset_lock_mark(self, lock: Path, token: int | None = None) -> LockMark | None:
         """Sets a lock's mark to `token`, which may be lower, or removes it. Returns the former mark."""

@@ -34,6 +34,14 @@ class NamespaceCalls:
         connection = self._connection
         return call(lambda: function(connection.get()))
 
+    def _pages(self, fetch: Callable[[_native.Client, Any], tuple[list[Any], Any]], cursor: Any) -> Iterator[Any]:
+        """The items of all pages. `fetch` returns one page and the next cursor, which is empty or 0 at the end."""
+        while True:
+            page, cursor = self._call(lambda native: fetch(native, cursor))
+            yield from page
+            if not cursor:
+                return
+
     def stat(self, path: Path) -> FileStatus:
         """The status of a path. No call follows a symbolic link."""
         return FileStatus(*self._call(lambda native: native.stat(as_path(path))))

@@ -37,13 +37,8 @@ class VolumeCalls(NamespaceCalls):
 
     def volumes(self, *, removed: bool = False) -> list[Volume]:
         """Those that the caller may enter, by name. With `removed`, also those that stay only for their snapshots."""
-        found: list[Volume] = []
-        cursor = ""
-        while True:
-            page, cursor = self._call(lambda native: native.list_volumes(cursor))
-            found += (volume for volume in map(_volume, page) if removed or volume.state != "removed")
-            if not cursor:
-                return found
+        found = self._pages(lambda native, cursor: native.list_volumes(cursor), "")
+        return [volume for volume in map(_volume, found) if removed or volume.state != "removed"]
 
     def resize_volume(self, name: str, size: int) -> Volume:
         """It may be in use. It cannot become smaller than what it stores."""
