@@ -6,7 +6,7 @@
 
 namespace picket::hadoop_rules {
 
-// The status, and only those entries that the mode does not hold. Works with masters that have no ACLs.
+// The status, and only those entries that the mode does not hold.
 Task<Result<proto::AclResponse>> GetAclStatus(Actor& actor);
 Task<Status> ChangeAcl(Actor& actor, proto::AclRequest::Action action, proto::Acl entries);
 
