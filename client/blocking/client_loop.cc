@@ -16,9 +16,8 @@ picket::Result<ClientLoop*> ClientLoop::InThisProcess() {
   if (!thread_->forked()) return this;
   if (successor_.get() == nullptr) {
     PICKET_ASSIGN(thread, thread_->InThisProcess());
-    auto view = thread->Run<CopiedView>([this](FileSystem& own) { return CopyView(&own, view_.get()); });
-    if (!view) return Fail(view.error());
-    successor_.Offer(std::make_shared<ClientLoop>(thread, std::move(*view), keep_waiting_));
+    PICKET_ASSIGN(view, thread->Run<CopiedView>([this](FileSystem& own) { return CopyView(&own, view_.get()); }));
+    successor_.Offer(std::make_shared<ClientLoop>(thread, std::move(view), keep_waiting_));
   }
   return successor_.get()->InThisProcess();
 }

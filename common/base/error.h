@@ -204,8 +204,8 @@ inline std::unexpected<Error> Fail(Error e) { return std::unexpected<Error>(std:
   } while (0)
 #define PICKET_ASSIGN(name, ...)                        \
   PICKET_PASS_ON(return, name##_or_error, __VA_ARGS__); \
-  auto& name = *name##_or_error
+  [[maybe_unused]] auto& name = *name##_or_error
 #define PICKET_CO_ASSIGN(name, ...)                        \
   PICKET_PASS_ON(co_return, name##_or_error, __VA_ARGS__); \
-  auto& name = *name##_or_error
+  [[maybe_unused]] auto& name = *name##_or_error
 // NOLINTEND(bugprone-macro-parentheses)

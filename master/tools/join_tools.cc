@@ -100,8 +100,7 @@ Task<Status> JoinEtcd(Env* env, MasterMachine machine, proto::Invitation invitat
                       std::string authority_pem) {
   const auto authorities = pki::ParseAuthorities(authority_pem);
   if (!authorities) co_return Fail(Code::kCorrupt, "the master sent no CA for etcd");
-  const auto lock = co_await DataDir::Open(env, machine.dir, "master");
-  if (!lock) co_return Fail(lock.error());
+  PICKET_CO_ASSIGN(lock, co_await DataDir::Open(env, machine.dir, "master"));
   EtcdMemberSettings settings = EtcdSettingsOf(machine).value();
   request.set_etcd_peer_url(EtcdUrl(settings.peer));
   PICKET_CO_ASSIGN(added, co_await AwaitLearner(env, std::move(invitation), std::move(request)));

@@ -266,9 +266,9 @@ Task<Result<Blocks>> Salvager::EncodeParity(uint32_t index, uint64_t offset, uin
   const Stripe stripe = Stripe::Covering(*coded_, offset, size);
   std::vector<StripePart> parts;
   for (uint32_t data = 0; data < coded_->code.data; ++data) {
-    auto blocks = co_await ReadWhole(coded_->layout().Begin(data) + offset, stripe.SizeIn(*coded_, data), options);
-    if (!blocks) co_return blocks;
-    parts.push_back({.index = data, .blocks = std::move(*blocks)});
+    PICKET_CO_ASSIGN(blocks,
+                     co_await ReadWhole(coded_->layout().Begin(data) + offset, stripe.SizeIn(*coded_, data), options));
+    parts.push_back({.index = data, .blocks = std::move(blocks)});
   }
   const auto header = std::make_shared<const FragmentHeader>(FragmentHeader{.of = *coded_, .index = index, .crcs = {}});
   PICKET_CO_ASSIGN(outputs,

@@ -191,10 +191,9 @@ picket::Result<Identity> ObtainCredentials(const LoginOptions& options) {
   if (options.import.empty()) {
     if (!named.empty()) invitation->set_masters(named);
     named = invitation->masters();
-    auto enrolled = RunOrStop<picket::Result<Enrolment>>(
-        *loop, [&](FileSystem& files) { return Enrol(&files.env(), *invitation); });
-    if (!enrolled) return Fail(enrolled.error());
-    credentials = std::move(enrolled->credentials);
+    PICKET_ASSIGN(enrolled, RunOrStop<picket::Result<Enrolment>>(
+                                *loop, [&](FileSystem& files) { return Enrol(&files.env(), *invitation); }));
+    credentials = std::move(enrolled.credentials);
   } else {
     const std::string replaced = to.link.empty() ? to.directory : to.link.string();
     PICKET_TRY(RunOrStop<Status>(*loop, [&](FileSystem& files) {
@@ -228,19 +227,17 @@ picket::Result<Identity> Enable(const Options& options, const std::string& secre
   // The exchange is authenticated by the secret, and reveals nothing that is not public.
   PICKET_ASSIGN(started, StartClientWith(options, "", Contact::kIfNeeded));
   LoopThread* const loop = started.get();
-  const auto secret = loop->Run<picket::Result<ClusterSecret>>(
-      [&](FileSystem& files) { return LoadClusterSecret(&files.env().fs(), secret_file); });
-  if (!secret) return Fail(secret.error());
-  Destination to(directory, secret->cluster);
-  const PeerIdentity who{.role = Role::kUser, .cluster = secret->cluster, .name = loop->options().user};
+  PICKET_ASSIGN(secret, loop->Run<picket::Result<ClusterSecret>>(
+                            [&](FileSystem& files) { return LoadClusterSecret(&files.env().fs(), secret_file); }));
+  Destination to(directory, secret.cluster);
+  const PeerIdentity who{.role = Role::kUser, .cluster = secret.cluster, .name = loop->options().user};
   PICKET_TRY(loop->Run<Status>([&](FileSystem& files) { return Prepare(&files.env(), &to, who); }));
-  auto enrolled =
-      RunOrStop<picket::Result<Enrolment>>(*loop, [&](FileSystem& files) { return ProveSecret(&files, *secret); });
-  if (!enrolled) return Fail(enrolled.error());
+  PICKET_ASSIGN(enrolled, RunOrStop<picket::Result<Enrolment>>(
+                              *loop, [&](FileSystem& files) { return ProveSecret(&files, secret); }));
   // Stored any earlier, the credentials would make this user's other programs ask for TLS where there is none yet.
   PICKET_ASSIGN(status, AwaitSecurityState(loop, proto::SecurityState::OFFERED));
-  enrolled->credentials.masters = MergeMasters(loop->options().master.ToString(), enrolled->credentials.masters);
-  auto identity = Store(loop, &to, enrolled->credentials);
+  enrolled.credentials.masters = MergeMasters(loop->options().master.ToString(), enrolled.credentials.masters);
+  auto identity = Store(loop, &to, enrolled.credentials);
   if (!identity) return identity;
   identity->mode = ModeName(status.mode());
   identity->principal.superuser = true;

@@ -65,23 +65,22 @@ Status PrintFencingEvents(Context& context, const EventsArguments& arguments) {
   EventsQuery request{.without_grants = arguments.no_grants};
   if (!arguments.under.empty()) request.under = ResolvePath(arguments.under, loop->options().user);
   for (uint64_t dropped = 0;;) {
-    const auto page = loop->Run<picket::Result<proto::EventsResponse>>(
-        [&request](FileSystem& files) { return files.admin().Events(request); });
-    if (!page) return Fail(page.error());
+    PICKET_ASSIGN(page, loop->Run<picket::Result<proto::EventsResponse>>(
+                            [&request](FileSystem& files) { return files.admin().Events(request); }));
     if (request.epoch == 0 && !context.options.json) {
       context.out.Print(kEventRow, "TIME", "EVENT", "TYPE", "TOKEN", "CURRENT", "CLIENT", "SERVER", "DETAIL");
     }
-    if (page->missed()) context.Warn("", "some events left the master's buffer before they could be printed");
-    if (page->dropped_refusals() > dropped) {
+    if (page.missed()) context.Warn("", "some events left the master's buffer before they could be printed");
+    if (page.dropped_refusals() > dropped) {
       context.Warn("",
-                   fmt::format("chunkservers had no room to report {} refusals", page->dropped_refusals() - dropped));
+                   fmt::format("chunkservers had no room to report {} refusals", page.dropped_refusals() - dropped));
     }
-    dropped = page->dropped_refusals();
-    for (const proto::FencingEvent& event : page->events()) PrintFencingEvent(context, event);
+    dropped = page.dropped_refusals();
+    for (const proto::FencingEvent& event : page.events()) PrintFencingEvent(context, event);
     context.out.Flush();
-    request.epoch = page->epoch();
-    request.after = page->after();
-    if (page->more()) continue;
+    request.epoch = page.epoch();
+    request.after = page.after();
+    if (page.more()) continue;
     if (!arguments.follow) return {};
     EndIfReaderHasGone();
     std::this_thread::sleep_for(kEventsPoll);

@@ -60,8 +60,7 @@ DevResult<> Cluster::RestoreFirstMaster(const State& state, RestoreSource source
 }
 
 DevResult<> Cluster::ReplaceMasters(const RestoreSource& source, std::chrono::milliseconds wait_at_most) {
-  const auto lock = LockState(layout_);
-  if (!lock) return std::unexpected(lock.error());
+  PICKET_ASSIGN(lock, LockState(layout_));
   PICKET_ASSIGN(state, LoadState(layout_));
   std::vector<Member> replaced = state.WithRole("master");
   for (const Member& master : replaced) {

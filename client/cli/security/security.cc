@@ -93,9 +93,8 @@ int RunSecurity(Context& context, const SecurityArguments& arguments) {
     if (verb == "status") return client::GetSecurityStatus(options);
     if (verb == "confirm-key") return client::ConfirmSavedKey(options, words[1]);
     if (verb == "rotate-ca" && !context.options.json) {
-      auto before = client::GetSecurityStatus(options);
-      if (!before) return before;
-      already_rotating = before->authorities.size() > 1;
+      PICKET_ASSIGN(before, client::GetSecurityStatus(options));
+      already_rotating = before.authorities.size() > 1;
     }
     const WaitNotice notice(context, "every server to have the change");
     if (verb == "require") return client::RequireSecurity(options, arguments.force);

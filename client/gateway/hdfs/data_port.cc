@@ -148,8 +148,7 @@ Task<Status> SendChecksum(Context& context, ByteStream& stream, const hadoop::Ch
 Task<Status> AsStream(Context& context, const hadoop::BaseHeader& header, StreamKind kind, Task<Status> transfer) {
   const auto pool = Pool::Of(header.block());
   const std::string user = pool ? pool->user : "";
-  const auto slot = co_await context.BeginStream(user, kind);
-  if (!slot) co_return Fail(slot.error());
+  PICKET_CO_ASSIGN(slot, co_await context.BeginStream(user, kind));
   co_return co_await std::move(transfer);
 }
 

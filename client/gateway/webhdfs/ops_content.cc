@@ -122,8 +122,7 @@ Task<Status> OpenOp(WebCall& call) {
     if (offset > length && !blocks.last_open) co_return Fail(BeyondTheEnd(call, offset, length));
     co_return co_await Redirect(call, GatewayBeside(call, blocks.ChunkAt(blocks.first)));
   }
-  const auto slot = co_await call.actor.context.BeginStream(call.actor.fs.call().user, StreamKind::kDownload);
-  if (!slot) co_return Fail(slot.error());
+  PICKET_CO_ASSIGN(slot, co_await call.actor.context.BeginStream(call.actor.fs.call().user, StreamKind::kDownload));
   constexpr int kOpenAttempts = 5;
   for (int attempt = 1;; ++attempt) {
     const auto file = co_await OpenForReading(call);
@@ -164,8 +163,7 @@ Task<Status> ChecksumOp(WebCall& call) {
   if (call.Refused(&file.status)) co_return Status();
   PICKET_CO_TRY(CheckHasChecksum(file.status, call.actor.path));
   if (!second) co_return co_await Redirect(call);
-  const auto slot = co_await call.actor.context.BeginStream(call.actor.fs.call().user, StreamKind::kDownload);
-  if (!slot) co_return Fail(slot.error());
+  PICKET_CO_ASSIGN(slot, co_await call.actor.context.BeginStream(call.actor.fs.call().user, StreamKind::kDownload));
   const auto read = [&](PieceStream::Range range) {
     return call.actor.context.ReadRange(call.actor.fs, file.status, range);
   };
@@ -252,8 +250,7 @@ Task<Status> CreateOp(WebCall& call) {
   options.session.conditions = call.actor.conditions;
   if (!IsSecondStep(call)) co_return co_await Redirect(call);
   PICKET_CO_TRY(call.url.problem());
-  const auto slot = co_await call.actor.context.BeginStream(call.actor.fs.call().user, StreamKind::kUpload);
-  if (!slot) co_return Fail(slot.error());
+  PICKET_CO_ASSIGN(slot, co_await call.actor.context.BeginStream(call.actor.fs.call().user, StreamKind::kUpload));
   ChoosePublishing(call, &options);
   const auto created = co_await Upload(call, std::move(options));
   // An overwrite may inherit permissions, so it would not have undone those that the request states.
@@ -277,8 +274,7 @@ Task<Status> AppendOp(WebCall& call) {
     if (status.type() != proto::REGULAR) co_return AsFileRequest(Fail(Code::kIsDirectory, ""), call.actor.path);
     co_return co_await Redirect(call);
   }
-  const auto slot = co_await call.actor.context.BeginStream(call.actor.fs.call().user, StreamKind::kUpload);
-  if (!slot) co_return Fail(slot.error());
+  PICKET_CO_ASSIGN(slot, co_await call.actor.context.BeginStream(call.actor.fs.call().user, StreamKind::kUpload));
   AppendFileOptions options;
   options.session.conditions = call.actor.conditions;
   const auto writer = co_await call.actor.fs.OpenForAppend(call.actor.path, std::move(options));

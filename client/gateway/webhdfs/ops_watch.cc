@@ -39,8 +39,7 @@ Task<Status> WatchOp(WebCall& call) {
   PICKET_CO_TRY(CheckText("the cursor", cursor));
   request.cursor = cursor;
   const std::string user = call.actor.fs.call().user;
-  const auto slot = co_await call.actor.context.BeginStream(user, StreamKind::kWatch);
-  if (!slot) co_return Fail(slot.error());
+  PICKET_CO_ASSIGN(slot, co_await call.actor.context.BeginStream(user, StreamKind::kWatch));
   auto& watchers = call.actor.context.watchers;
   if (!MayHoldMore(watchers.count(user), kMaxWatchesOfLoop - watchers.size())) {
     co_return Fail(

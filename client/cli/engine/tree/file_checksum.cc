@@ -70,9 +70,8 @@ client::Result<uint32_t> ChecksumWithHoles(client::Reader& reader, const std::ve
     if (begin >= file.length) break;
     sum = WithRepeatedCrc(sum, of_empty_chunk, (begin - offset) / file.chunk_size);
     offset = std::min(begin + file.chunk_size, file.length);
-    auto digest = PaddedDigest(reader, chunk, offset - begin);
-    if (!digest) return digest;
-    sum = WithCrc(sum, *digest);
+    PICKET_ASSIGN(digest, PaddedDigest(reader, chunk, offset - begin));
+    sum = WithCrc(sum, digest);
   }
   const uint64_t rest = file.length - offset;
   sum = WithRepeatedCrc(sum, of_empty_chunk, rest / file.chunk_size);

@@ -14,14 +14,13 @@ constexpr uint32_t kOwnerWrite = 0200;
 client::Result<client::FileStatus> ReplaceReadOnly(Context& context, client::Client& client, const CopyRules& rules,
                                                    const std::string& path, const WriteTo& write) {
   const Deferral deferral;
-  auto old = client.Stat(path);
-  if (!old) return old;
+  PICKET_ASSIGN(old, client.Stat(path));
   // Its other names would stay writable. A renamed file does not inherit the old one's ACL, which only -p may drop.
-  if (old->link_count > 1) return rules.preserved.mode ? WriteAndRename(client, path, write) : write(path);
-  const client::Conditions same{.if_revision = old->create_revision};
-  if (auto writable = client.SetMode(path, old->mode | kOwnerWrite, same); !writable) return writable;
+  if (old.link_count > 1) return rules.preserved.mode ? WriteAndRename(client, path, write) : write(path);
+  const client::Conditions same{.if_revision = old.create_revision};
+  if (auto writable = client.SetMode(path, old.mode | kOwnerWrite, same); !writable) return writable;
   auto replaced = write(path);
-  if (!replaced && !client.SetMode(path, old->mode, same)) context.Warn(path, "it may still be writable for its owner");
+  if (!replaced && !client.SetMode(path, old.mode, same)) context.Warn(path, "it may still be writable for its owner");
   return replaced;
 }
 
