@@ -62,6 +62,7 @@ class MetaDatabase {
     void SeekToLast();
     void Next();
     void Prev();
+    void StepBack() { valid() ? Prev() : SeekToLast(); }  // also from the end
     bool valid() const;
     std::string_view key() const;     // until it is moved, as value()
     std::string_view value() const;

@@ -29,6 +29,12 @@ class Subtree {
 
   // True for the top too.
   Result<bool> Contains(InodeId id);
+  Result<bool> ContainsAny(const auto& ids) {
+    for (const InodeId id : ids) {
+      if (auto within = Contains(id); !within || *within) return within;
+    }
+    return false;
+  }
   size_t inodes_read() const { return known_.size() - 2; }
 
  private:

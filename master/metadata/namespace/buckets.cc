@@ -50,7 +50,7 @@ Status EnterBucket(size_t depth, Resolved* at) {
 Result<Resolved> ResolveBucket(const Namespace& names, const proto::Caller& caller, std::string_view path) {
   auto at = names.Resolve(&caller, path, Purpose::kRead);
   if (!at) return at;
-  if (at->path.is_root() || at->path.names().front() == kTrashName || !at->target || !at->target->is_directory()) {
+  if (at->path.is_root() || at->path.IsInTrash() || !at->target || !at->target->is_directory()) {
     return Fail(NoSuchBucket(at->path));
   }
   return at;

@@ -44,7 +44,7 @@ Status CheckEnteringOnWay(const Namespace& names, const proto::Caller& caller, c
 // IDs are easy to guess, and answers contain names. So the caller must be able to find the path by listing (I268).
 Result<Path> PresentPath(const Namespace& names, const proto::Caller* caller, const InodePath& given) {
   PICKET_ASSIGN(path, names.PathOf(InodeId(given.inode)));
-  if (!path || path->IsWithin(Path().Child(kTrashName))) {
+  if (!path || path->IsInTrash()) {
     return Fail(Code::kNotFound, fmt::format("no file or directory has the ID {}", given.inode));
   }
   if (caller != nullptr && !IsVisible(names, *caller, *path) && !PICKET_MUTANT(inode_path_visible)) {

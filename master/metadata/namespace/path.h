@@ -60,6 +60,7 @@ class Path {
   bool IsWithin(const Path& ancestor) const;
   // Something in a snapshot, or the directory of the snapshots.
   bool IsInSnapshot() const;
+  bool IsInTrash() const { return !is_root() && names_.front() == kTrashName; }  // or the trash itself
   // For messages and answers: "/a/b", or "at:4294967298/b" if it is anchored.
   std::string ToString() const;
   // "/a/b" in any case.

@@ -25,11 +25,7 @@ MetaDatabase::Cursor EmptyRanges::Seek(const MetaDatabase& database, const std::
   range.begin = from;
   if (++range.passes < kPassesBeforeLookingBack) return cursor;
   // The keys descend, as on a walk to the root, so find where the range begins.
-  if (cursor.valid()) {
-    cursor.Prev();
-  } else {
-    cursor.SeekToLast();
-  }
+  cursor.StepBack();
   if (cursor.status()) range.begin = cursor.valid() ? std::string(cursor.key()) + '\0' : std::string();
   cursor.Seek(end);
   return cursor;

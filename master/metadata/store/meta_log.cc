@@ -63,11 +63,7 @@ Result<MetaLog> MetaLog::Verify(const MetaDatabase& database) {
   MetaDatabase::Cursor it = database.Read(/*once=*/true);
   MetaLog log;
   it.Seek(keys::Log(std::numeric_limits<uint64_t>::max()));
-  if (it.valid()) {
-    it.Prev();
-  } else {
-    it.SeekToLast();
-  }
+  it.StepBack();
   PICKET_TRY(it.status());
   if (!it.valid() || !it.key().starts_with(keys::kLog)) {
     it.SeekToFirst();

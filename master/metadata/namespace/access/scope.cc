@@ -28,15 +28,13 @@ std::vector<std::string_view> RightsOfScope(const proto::AccessScope& scope) {
   return rights;
 }
 
-bool IsInTrashTree(const Path& path) { return !path.is_root() && path.names().front() == kTrashName; }
-
 }  // namespace
 
 Status CheckNewScope(const proto::AccessScope& scope) {
   const std::string top = TopOfScope(scope);
   PICKET_ASSIGN(path, Path::Parse(top));
   if (scope.bucket().size() < 2 || path.Absolute() != top || top.size() > kMaxObjectKeyBytes || path.IsInSnapshot() ||
-      IsInTrashTree(path) || IsInUpload(top)) {
+      path.IsInTrash() || IsInUpload(top)) {
     return Fail(
         Error(Code::kInvalidArgument, Quoted(top) + " cannot be the scope of an access key")
             .WithNextStep(fmt::format("name a bucket or a directory in it, in at most {} bytes", kMaxObjectKeyBytes)));
@@ -135,7 +133,7 @@ Status CallerScope::CheckInode(InodeId id, uint64_t as_of, bool writes) const {
   }
   PICKET_ASSIGN(paths, names_.PathsOf(id));
   // A step of a session that has ended must get its remembered response, or the true cause.
-  if (std::ranges::all_of(paths, IsInTrashTree)) return writes ? Status() : CheckRemovedFile(*file);
+  if (std::ranges::all_of(paths, &Path::IsInTrash)) return writes ? Status() : CheckRemovedFile(*file);
   const auto allows = [&](const Path& path) {
     return writes ? Contains(path.Absolute()) : CheckRead(path.Absolute(), &*file).has_value();
   };

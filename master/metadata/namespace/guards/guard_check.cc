@@ -18,8 +18,6 @@
 namespace picket {
 namespace {
 
-bool IsTrashPath(const Path& path) { return !path.is_root() && path.names().front() == kTrashName; }
-
 std::unexpected<Error> GuardRefusal(ErrorDetail detail, std::string message, std::string next_step) {
   return Fail(Error(Code::kPermissionDenied, std::move(message)).WithDetail(detail).WithNextStep(std::move(next_step)));
 }
@@ -111,7 +109,7 @@ Status CheckNamesLock(const Namespace& names, const proto::Caller& caller, Inode
 
 Status CheckGuard(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
   if (at.guard) return CheckNamesLock(names, caller, at.guard, at.path);
-  if (!at.target || !Namespace::HasOtherNames(at.target->inode) || !IsTrashPath(at.path)) return {};
+  if (!at.target || !Namespace::HasOtherNames(at.target->inode) || !at.path.IsInTrash()) return {};
   PICKET_ASSIGN(guard, GuardOfFile(names, *at.target));
   return guard && !PICKET_MUTANT(guard_trashed_name) ? CheckNamesLock(names, caller, guard) : Status();
 }
@@ -167,7 +165,7 @@ Status CheckGuardedRename(const Namespace& names, const proto::RenameRequest& re
     PICKET_TRY(CheckNotPinned(names, request.caller(), to));
   }
   // A tree in the trash can have names of files that are guarded anywhere.
-  const bool restores = IsTrashPath(from.path) && !PICKET_MUTANT(guard_restore);
+  const bool restores = from.path.IsInTrash() && !PICKET_MUTANT(guard_restore);
   if (!restores && (from.guard == to.guard || PICKET_MUTANT(guard_move))) return {};
   GuardedWriters* const writers = names.guards().writers();
   if (writers == nullptr) return Fail(Code::kUnavailable, "the master does not serve guards yet");

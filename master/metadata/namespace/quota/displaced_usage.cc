@@ -1,6 +1,7 @@
 #include "master/metadata/namespace/quota/displaced_usage.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 #include "common/base/mutation.h"
@@ -71,11 +72,7 @@ Result<bool> DisplacedUsage::IsIncomplete(InodeId top) const {
   if (backlog_.trees.empty()) return false;
   PICKET_ASSIGN(with_snapshots, names_.snapshots().FindWithin(top));
   if (with_snapshots) return true;
-  Subtree tree = names_.quotas().SubtreeOf(top);
-  for (const auto& [place, use] : backlog_.held) {
-    if (auto within = tree.Contains(place); !within || *within) return within;
-  }
-  return false;
+  return names_.quotas().SubtreeOf(top).ContainsAny(std::views::keys(backlog_.held));
 }
 
 void DisplacedUsage::Wake() const { names_.snapshots().sweep_due().NotifyAll(); }

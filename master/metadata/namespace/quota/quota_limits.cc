@@ -189,20 +189,14 @@ Status QuotaLimits::CheckRoomForAll(InodeId directory, const std::map<InodeId, u
 
 Status QuotaLimits::AddSnapshots(const Entry& top, const Quotas::Tree& tree, InodeId quota, QuotaUse* more,
                                  QuotaUse* counted) const {
-  const auto any_within = [](const std::set<InodeId>& ids, Subtree* subtree) -> Result<bool> {
-    for (const InodeId id : ids) {
-      if (auto within = subtree->Contains(id); !within || *within) return within;
-    }
-    return false;
-  };
   Subtree limited = quotas_.SubtreeOf(quota);
   Subtree moved = quotas_.SubtreeOf(top.id);
   const auto add = [&](const ChargeTable::Rows& rows) -> Status {
     for (const auto& [charge, use] : rows) {
       const auto present = limited.Contains(charge.present);
       const auto moves = moved.Contains(charge.present);
-      const auto charged = any_within(charge.places, &limited);
-      const auto carried = any_within(charge.places, &moved);
+      const auto charged = limited.ContainsAny(charge.places);
+      const auto carried = moved.ContainsAny(charge.places);
       for (const auto* read : {&present, &moves, &charged, &carried}) PICKET_TRY(*read);
       if (*present) continue;
       const auto share = tree.displaced.find(charge);

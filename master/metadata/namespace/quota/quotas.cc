@@ -475,11 +475,7 @@ Task<> Quotas::CatchUp() const {
 
 Result<bool> Quotas::MayRelease(InodeId quota) const {
   if (unreleased_.empty() || unreleased_.size() > kMaxUnreleasedExamined) return !unreleased_.empty();
-  Subtree limited = SubtreeOf(quota);
-  for (const InodeId tree : unreleased_) {
-    if (auto within = limited.Contains(tree); !within || *within) return within;
-  }
-  return false;
+  return SubtreeOf(quota).ContainsAny(unreleased_);
 }
 
 Result<Quotas::Usage> Quotas::UsageOf(InodeId quota) const {

@@ -87,7 +87,7 @@ Result<proto::SnapshotResponse> ListSnapshottable(const Namespace& names, const 
     PICKET_ASSIGN(directory, names.Find(*it));
     if (!directory || (directory->inode.owner() != caller.user() && !IsSuperuser(names.superusers(), caller))) continue;
     PICKET_ASSIGN(path, names.PathOf(*it));
-    if (!path || path->IsWithin(Path().Child(kTrashName)) || !IsVisible(names, caller, *path)) continue;
+    if (!path || path->IsInTrash() || !IsVisible(names, caller, *path)) continue;
     proto::SnapshottableDirectory* entry = page.add_directories();
     entry->set_path(path->ToString());
     *entry->mutable_status() = ToFileStatus(*directory, false);
