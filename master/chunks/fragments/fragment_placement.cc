@@ -95,10 +95,8 @@ class FragmentPlacer {
 
   // The live servers that can take no fragment.
   std::string DescribeLeftOut() const {
-    size_t full = 0;
-    for (const PlacementCandidate& candidate : candidates_) {
-      if (candidate.live && candidate.free_bytes < fragment_bytes_) ++full;
-    }
+    const auto is_full = [this](const PlacementCandidate& one) { return one.live && one.free_bytes < fragment_bytes_; };
+    const auto full = std::ranges::count_if(candidates_, is_full);
     std::string text;
     const auto live = static_cast<size_t>(std::ranges::count_if(candidates_, &PlacementCandidate::live));
     if (request_.layout.servers > live) {
@@ -153,13 +151,9 @@ class FragmentPlacer {
 }  // namespace
 
 Crowding CrowdingAt(const FragmentRules& rules, const FragmentSite& site, const std::vector<FragmentSite>& siblings) {
-  size_t on_server = 0, on_host = 0, in_rack = 0;
-  for (const FragmentSite& sibling : siblings) {
-    on_server += sibling.server == site.server ? 1 : 0;
-    on_host += sibling.host == site.host ? 1 : 0;
-    in_rack += sibling.rack == site.rack ? 1 : 0;
-  }
-  return {.shares_server = on_server > 0,
+  const auto on_host = static_cast<size_t>(std::ranges::count(siblings, site.host, &FragmentSite::host));
+  const auto in_rack = static_cast<size_t>(std::ranges::count(siblings, site.rack, &FragmentSite::rack));
+  return {.shares_server = std::ranges::contains(siblings, site.server, &FragmentSite::server),
           .overfills_host = on_host >= rules.code.parity,
           .overfills_rack = in_rack >= rules.code.parity && !rules.ignore_racks,
           .shares_host = on_host > 0 && !rules.share_hosts};

@@ -6,10 +6,9 @@ namespace picket {
 
 Task<Result<ExpectedMetadata>> ReadMetadataMarker(Fs* fs, std::string master_dir) {
   PICKET_CO_ASSIGN(names, co_await fs->List(std::move(master_dir)));
-  const auto has = [&names](std::string_view name) { return std::ranges::find(names, name) != names.end(); };
-  if (has(kMetadataMarker)) co_return ExpectedMetadata::kAcknowledged;
+  if (std::ranges::contains(names, kMetadataMarker)) co_return ExpectedMetadata::kAcknowledged;
   // The scrubber saves its progress soon after the first start.
-  co_return has("metadata_scrub") ? ExpectedMetadata::kNotEmpty : ExpectedMetadata::kUnknown;
+  co_return std::ranges::contains(names, "metadata_scrub") ? ExpectedMetadata::kNotEmpty : ExpectedMetadata::kUnknown;
 }
 
 Task<Status> WriteMetadataMarker(Fs* fs, std::string master_dir) {

@@ -137,7 +137,7 @@ class Mutation {
     if (!file_ || answers_->guards_ == nullptr) return {};
     return answers_->guards_->Check(method_, *request_, *caller_, file_);
   }
-  // Requests of clients before release 0.5.0 state no revision, and are not checked.
+  // A request that states no revision is not checked.
   bool IsOrdered() const { return id_->has_known_revision() && answers_->order() != nullptr; }
   Status CheckOrder() const { return IsOrdered() ? answers_->order()->Check(method_, *request_, *id_) : Status(); }
   Status CheckFencesAndGuards() const;

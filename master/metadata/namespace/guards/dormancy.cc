@@ -10,21 +10,12 @@
 #include "master/metadata/store/keys.h"
 
 namespace picket {
-namespace {
-
-Result<std::optional<Entry>> FindDormantDirectory(const Namespace& names, InodeId id) {
-  PICKET_ASSIGN(entry, names.Find(id));
-  if (!entry || !entry->inode.has_dormancy()) return std::nullopt;
-  return std::move(*entry);
-}
-
-}  // namespace
 
 Result<std::optional<Entry>> DormantCopyOf(const Namespace& names, Entry entry) {
   while (!entry.inode.has_dormancy()) {
     for (const record::Inode& former : entry.inode.trashed_parents() | std::views::reverse) {
-      auto copy = FindDormantDirectory(names, Namespace::ParentId(former));
-      if (!copy || *copy) return copy;
+      PICKET_ASSIGN(directory, names.Find(Namespace::ParentId(former)));
+      if (directory && directory->inode.has_dormancy()) return std::move(*directory);
     }
     if (!Namespace::IsLinked(entry.inode)) return std::nullopt;
     PICKET_ASSIGN(parent, names.Find(Namespace::ParentId(entry.inode)));

@@ -156,11 +156,10 @@ Result<RestoredUsage::Reference> RestoredUsage::LiveReference(InodeId member, Re
 Result<RestoredUsage::Shared> RestoredUsage::ReadName(std::span<const InodeId> members) const {
   Shared name{{}, {}, {.names = 1}};
   for (const InodeId member : members) {
-    auto shown = names_.retained().PlacesOf(keys::Inode(member));
-    if (!shown) return Fail(shown.error());
+    PICKET_ASSIGN(shown, names_.retained().PlacesOf(keys::Inode(member)));
     PICKET_ASSIGN(row, store_.View(keys::Inode(member)));
     const bool exists = row.has_value();
-    PICKET_ASSIGN(reference, exists ? LiveReference(member, std::move(shown)) : Reference{std::move(*shown)});
+    PICKET_ASSIGN(reference, exists ? LiveReference(member, std::move(shown)) : Reference{std::move(shown)});
     name.shape.push_back(std::move(reference));
     name.live.push_back(exists ? member : InodeId());
   }

@@ -24,11 +24,10 @@ Result<Namespace::Page> DepartedEntries::Page(InodeId directory, std::string_vie
   for (const MetaRow& image : images) {
     const std::string_view key = keys::ImageOf(image.key);
     // The newest snapshot before the change that shows the entry.
-    const auto as_of = snapshots.Newest(
-        keys::LastNumber(image.key), [&](uint64_t from, uint64_t until) { return snapshots.Shows(key, from, until); });
-    if (!as_of) return Fail(as_of.error());
-    if (*as_of == 0) continue;
-    PICKET_ASSIGN(entry, names_.Lookup(Entry{directory, {}, *as_of}, keys::DentryName(key)));
+    const auto shows = [&](uint64_t from, uint64_t until) { return snapshots.Shows(key, from, until); };
+    PICKET_ASSIGN(as_of, snapshots.Newest(keys::LastNumber(image.key), shows));
+    if (as_of == 0) continue;
+    PICKET_ASSIGN(entry, names_.Lookup(Entry{directory, {}, as_of}, keys::DentryName(key)));
     if (entry) page.entries.push_back(std::move(*entry));
   }
   return page;
