@@ -125,8 +125,7 @@ Result<> NameCalls::SetObjectState(std::string_view path, const std::string& sta
   if (!request.mutable_object()->ParseFromString(state)) {
     return PublicFailure(Code::kInvalidArgument, "this is not a result of GetObjectState");
   }
-  PICKET_TRY(CallXattr(path, std::move(request)));
-  return {};
+  return OutcomeOf(CallXattr(path, std::move(request)));
 }
 
 }  // namespace picket::client

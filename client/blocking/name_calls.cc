@@ -229,16 +229,14 @@ Result<> NameCalls::SetXattr(std::string_view path, const Xattr& xattr) {
   request.set_action(proto::XattrRequest::SET);
   request.mutable_xattr()->set_name(xattr.name);
   request.mutable_xattr()->set_value(xattr.value);
-  if (auto set = CallXattr(path, std::move(request)); !set) return std::unexpected(set.error());
-  return {};
+  return OutcomeOf(CallXattr(path, std::move(request)));
 }
 
 Result<> NameCalls::RemoveXattr(std::string_view path, std::string_view name) {
   proto::XattrRequest request;
   request.set_action(proto::XattrRequest::REMOVE);
   request.mutable_xattr()->set_name(std::string(name));
-  if (auto removed = CallXattr(path, std::move(request)); !removed) return std::unexpected(removed.error());
-  return {};
+  return OutcomeOf(CallXattr(path, std::move(request)));
 }
 
 Result<WatchPage> NameCalls::Watch(std::string_view path, const WatchOptions& options) {

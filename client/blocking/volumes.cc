@@ -86,8 +86,7 @@ Result<Volume> NameCalls::CloneVolume(std::string_view source, std::string_view 
   }
   const volumes::CloneSpec spec{std::string(source), options.snapshot, std::string(name), options.size, options.shared};
   const auto call = [&](FileSystem& files) { return volumes::Clone(&files, spec); };
-  PICKET_ASSIGN(response, Call<proto::VolumeResponse>(kVolumesPath, call));
-  return OnlyVolume(std::move(response));
+  return OnlyVolume(Call<proto::VolumeResponse>(kVolumesPath, call));
 }
 
 Result<Volume> NameCalls::GrantVolume(std::string_view name, std::string_view host, std::string_view id) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ranges>
 
 #include "client/blocking/error_map.h"
 #include "client/blocking/security/delegation_calls.h"
@@ -86,10 +87,7 @@ Result<AccessKeyInfo> ImportAccessKey(const Options& options, std::string_view i
 
 Result<std::vector<AccessKeyInfo>> ListAccessKeys(const Options& options, std::string_view user) {
   PICKET_ASSIGN(rows, Published(ListDelegations(options, proto::DelegationRequest::LIST_ACCESS_KEYS, user)));
-  std::vector<AccessKeyInfo> keys;
-  keys.reserve(rows.size());
-  for (const proto::DelegationToken& row : rows) keys.push_back(PublicAccessKey(row));
-  return keys;
+  return std::ranges::to<std::vector>(std::views::transform(rows, PublicAccessKey));
 }
 
 Result<AccessKeyInfo> RemoveAccessKey(const Options& options, std::string_view id) {

@@ -121,11 +121,10 @@ StartedClient StartWithSettings(const Options& options, FileSystemOptions settin
                                 Contact contact, Approach approach) {
   if (directory.empty()) {
     PICKET_TRY(CheckIdentity(&settings));
-    auto loop = StartLoopWith(options, settings, directory);
-    if (!loop) return loop;
-    PICKET_TRY((*loop)->Run<Status>([](FileSystem& files) { return UseStoredMasters(&files, "", true); }));
+    PICKET_ASSIGN(loop, StartLoopWith(options, settings, directory));
+    PICKET_TRY(loop->Run<Status>([](FileSystem& files) { return UseStoredMasters(&files, "", true); }));
     if (contact == Contact::kIfNeeded) return loop;
-    PICKET_TRY(RunInterruptibly<Status>(**loop, [](FileSystem& files) { return ConnectAndFollow(&files); }));
+    PICKET_TRY(RunInterruptibly<Status>(*loop, [](FileSystem& files) { return ConnectAndFollow(&files); }));
     return loop;
   }
   PICKET_ASSIGN(insists, InsistsOnEncryption(options));
@@ -134,15 +133,14 @@ StartedClient StartWithSettings(const Options& options, FileSystemOptions settin
   settings.group = options.group;
   settings.groups.clear();
   PICKET_TRY(CheckIdentity(&settings));
-  auto loop = StartLoopWith(options, settings, directory);
-  if (!loop) return loop;
-  CredentialKeeper* const keeper = (*loop)->MakeKeeper(
+  PICKET_ASSIGN(loop, StartLoopWith(options, settings, directory));
+  CredentialKeeper* const keeper = loop->MakeKeeper(
       {.directory = directory, .read_only = BelongsToAnother(directory), .insist_on_encryption = insists});
   // Whoever names the address of another cluster must not end up in that of the credentials.
-  const bool restore = approach.stored_masters && IsForMasters(directory, (*loop)->options().master);
-  PICKET_TRY((*loop)->Run<Status>([&](FileSystem& files) { return UseStoredMasters(&files, directory, restore); }));
+  const bool restore = approach.stored_masters && IsForMasters(directory, loop->options().master);
+  PICKET_TRY(loop->Run<Status>([&](FileSystem& files) { return UseStoredMasters(&files, directory, restore); }));
   PICKET_TRY(RunInterruptibly<Status>(
-      **loop, [&](FileSystem& files) { return UseCredentials(&files, keeper, contact, approach.outlasts_stall); }));
+      *loop, [&](FileSystem& files) { return UseCredentials(&files, keeper, contact, approach.outlasts_stall); }));
   return loop;
 }
 
@@ -195,10 +193,9 @@ StartedClient StartClient(const Options& options, const FileSystemOptions& setti
   if (search.others.empty()) return StartWithSettings(options, settings, "", contact);
 
   // The address may be another name of a cluster that the user has credentials for. Only the master can tell.
-  auto plain = StartWithSettings(options, settings, "", Contact::kIfNeeded);
-  if (!plain) return plain;
+  PICKET_ASSIGN(plain, StartWithSettings(options, settings, "", Contact::kIfNeeded));
   const auto hello = RunInterruptibly<picket::Result<proto::HelloResponse>>(
-      **plain, [contact](FileSystem& files) { return AskForClusterId(&files, contact); });
+      *plain, [contact](FileSystem& files) { return AskForClusterId(&files, contact); });
   if (!hello && hello.error().code != Code::kPermissionDenied) return Fail(hello.error());
   if (!hello) return TryCredentials(options, settings, search.others, contact, hello.error());
   for (const std::string& directory : search.others) {
@@ -206,7 +203,7 @@ StartedClient StartClient(const Options& options, const FileSystemOptions& setti
       return StartWithSettings(options, settings, directory, contact);
     }
   }
-  PICKET_TRY(RunInterruptibly<Status>(**plain, [](FileSystem& files) { return ConnectAndFollow(&files); }));
+  PICKET_TRY(RunInterruptibly<Status>(*plain, [](FileSystem& files) { return ConnectAndFollow(&files); }));
   return plain;
 }
 

@@ -95,9 +95,8 @@ Result<std::vector<ImportResult>> ImportUsers(const Options& options, const std:
   }
   PICKET_ASSIGN(gone, UsersToPrune(options, present, how));
   PICKET_ASSIGN(loop, Published(StartClient(options, Contact::kMaster)));
-  auto sent = SendImports(loop.get(), users, kImportPageUsers, how.dry_run, &results);
-  if (sent) sent = SendImports(loop.get(), gone, kPrunePageUsers, how.dry_run, &results);
-  if (!sent) return PublicFailure(sent.error());
+  PICKET_TRY(Published(SendImports(loop.get(), users, kImportPageUsers, how.dry_run, &results)));
+  PICKET_TRY(Published(SendImports(loop.get(), gone, kPrunePageUsers, how.dry_run, &results)));
   return results;
 }
 

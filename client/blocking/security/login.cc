@@ -204,11 +204,9 @@ picket::Result<Identity> ObtainCredentials(const LoginOptions& options) {
   credentials->masters = MergeMasters(named, credentials->masters);
   const auto replaced = loop->Run<picket::Result<Credentials>>(
       [&](FileSystem& files) { return LoadCredentials(&files.env().fs(), to.directory); });
-  auto identity = Store(loop, &to, *credentials);
-  if (!identity) return identity;
-  identity->master = reachable;
-  if (to.in_store && options.make_default)
-    identity->warning = MakeDefault(reachable, replaced ? replaced->masters : "");
+  PICKET_ASSIGN(identity, Store(loop, &to, *credentials));
+  identity.master = reachable;
+  if (to.in_store && options.make_default) identity.warning = MakeDefault(reachable, replaced ? replaced->masters : "");
   return identity;
 }
 
@@ -237,10 +235,9 @@ picket::Result<Identity> Enable(const Options& options, const std::string& secre
   // Stored any earlier, the credentials would make this user's other programs ask for TLS where there is none yet.
   PICKET_ASSIGN(status, AwaitSecurityState(loop, proto::SecurityState::OFFERED));
   enrolled.credentials.masters = MergeMasters(loop->options().master.ToString(), enrolled.credentials.masters);
-  auto identity = Store(loop, &to, enrolled.credentials);
-  if (!identity) return identity;
-  identity->mode = ModeName(status.mode());
-  identity->principal.superuser = true;
+  PICKET_ASSIGN(identity, Store(loop, &to, enrolled.credentials));
+  identity.mode = ModeName(status.mode());
+  identity.principal.superuser = true;
   return identity;
 }
 

@@ -1,5 +1,6 @@
 #include "picket/tokens.h"
 
+#include <ranges>
 #include <set>
 
 #include "client/blocking/error_map.h"
@@ -70,10 +71,7 @@ Result<std::string> TokenFile(std::string_view url_string, const TokenFileOption
 
 Result<std::vector<TokenInfo>> ListTokens(const Options& options, std::string_view user) {
   PICKET_ASSIGN(rows, Published(ListDelegations(options, proto::DelegationRequest::LIST, user)));
-  std::vector<TokenInfo> tokens;
-  tokens.reserve(rows.size());
-  for (const proto::DelegationToken& row : rows) tokens.push_back(PublicTokenInfo(row));
-  return tokens;
+  return std::ranges::to<std::vector>(std::views::transform(rows, PublicTokenInfo));
 }
 
 Result<TokenInfo> CancelToken(const Options& options, uint32_t number) {
