@@ -29,18 +29,17 @@ void PrintFencingEvent(Context& context, const proto::FencingEvent& event) {
   const auto token = [epoch](uint64_t value) { return epoch && value != 0 ? std::to_string(value) : TokenText(value); };
   if (context.options.json) {
     const auto id = [](uint64_t value) { return value == 0 ? Json() : Json(HexId(value)); };
-    const auto text = [](const std::string& value) { return value.empty() ? Json() : Json(value); };
     context.out.PrintJsonLine({{"time", UtcTime(event.time_ns())},
                                {"kind", kind},
                                {"subject", subject},
                                {"token", event.token() == 0 ? Json() : Json(event.token())},
                                {"mark", event.mark() == 0 ? Json() : Json(event.mark())},
-                               {"user", text(event.user())},
+                               {"user", TextOrNull(event.user())},
                                {"client", id(event.holder())},
-                               {"writer_id", text(event.writer_id())},
+                               {"writer_id", TextOrNull(event.writer_id())},
                                {"server", id(event.server())},
-                               {"address", text(event.address())},
-                               {"path", text(event.path())},
+                               {"address", TextOrNull(event.address())},
+                               {"path", TextOrNull(event.path())},
                                {"inode", id(event.inode())},
                                {"chunk", id(event.chunk())},
                                {"detail", event.detail()},

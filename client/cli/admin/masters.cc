@@ -11,7 +11,6 @@ namespace picket::cli {
 namespace {
 
 Json NumberOrNull(const std::optional<uint64_t>& number) { return number ? Json(*number) : Json(); }
-Json TextOrNull(const std::string& text) { return text.empty() ? Json() : Json(text); }
 std::string NumberOrDash(const std::optional<uint64_t>& number) { return number ? std::to_string(*number) : "-"; }
 
 Json MastersAsJson(const client::MastersInfo& info) {

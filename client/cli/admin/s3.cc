@@ -101,7 +101,7 @@ void PrintNewKey(Context& context, const client::AccessKeyInfo& key, const S3Set
     facts["secret_access_key"] = settings.secret_access_key;
     facts["endpoint"] = settings.endpoint;
     facts["region"] = std::string(kS3Region);
-    facts["ca_file"] = settings.ca_file.empty() ? Json() : Json(settings.ca_file);
+    facts["ca_file"] = TextOrNull(settings.ca_file);
     return context.out.PrintJson(facts);
   }
   if (only != nullptr) return context.out.Write(only->render(settings));
@@ -204,11 +204,7 @@ void CreateAndPrintKey(Context& context, KeyCreation how) {
 void PrintAccessKeys(Context& context, const std::string& user) {
   const auto keys = client::ListAccessKeys(context.ClientOptions(), user);
   if (!keys) return context.Fail("", keys.error());
-  if (context.options.json) {
-    Json list = Json::array();
-    for (const client::AccessKeyInfo& key : *keys) list.push_back(AccessKeyAsJson(key));
-    return context.out.PrintJson({{"keys", std::move(list)}});
-  }
+  if (context.options.json) return context.out.PrintJson({{"keys", JsonOfEach(*keys, AccessKeyAsJson)}});
   Table table({{"ACCESS KEY ID"}, {"NUMBER"}, {"OWNER"}, {"CREATED"}, {"EXPIRES"}, {"SCOPE"}, {"COMMENT"}});
   for (const client::AccessKeyInfo& key : *keys) {
     std::string expiry = key.expires_ns == 0 ? "never" : ExpiryText(key.expires_ns);

@@ -113,9 +113,8 @@ void PrintBuckets(Context& context, const std::string& given_root) {
   const auto buckets = client::ListBuckets(context.ClientOptions(), *root);
   if (!buckets) return context.Fail("", buckets.error());
   if (context.options.json) {
-    Json list = Json::array();
-    for (const client::BucketInfo& bucket : *buckets) list.push_back(BucketAsJson(*root, bucket));
-    return context.out.PrintJson({{"buckets", std::move(list)}});
+    const auto as_json = [&root](const client::BucketInfo& bucket) { return BucketAsJson(*root, bucket); };
+    return context.out.PrintJson({{"buckets", JsonOfEach(*buckets, as_json)}});
   }
   Table table({{"BUCKET"}, {"OWNER"}, {"ACCESS"}, {"CORS RULES"}, {"EXPIRY RULES"}});
   for (const client::BucketInfo& bucket : *buckets) {

@@ -40,11 +40,10 @@ bool AddTokenAddress(const std::string& uri, client::TokenFileOptions* file) {
 }
 
 Json TokenAsJson(const client::TokenInfo& token) {
-  const auto optional = [](const std::string& name) { return name.empty() ? Json() : Json(name); };
   return {{"number", token.number},
           {"owner", token.owner},
-          {"renewer", optional(token.renewer)},
-          {"real_user", optional(token.real_user)},
+          {"renewer", TextOrNull(token.renewer)},
+          {"real_user", TextOrNull(token.real_user)},
           {"issued", UtcTime(token.issued_ns)},
           {"expires", UtcTime(token.expires_ns)},
           {"max_expires", UtcTime(token.max_expires_ns)},
@@ -113,7 +112,7 @@ void CreateAndPrintToken(Context& context, TokenCreation how) {
   if (how.url) Output::MakePrivate();
   if (context.options.json) {
     Json facts = TokenAsJson(token->info);
-    facts["file"] = how.out.empty() ? Json() : Json(how.out);
+    facts["file"] = TextOrNull(how.out);
     facts["url_string"] = how.url ? Json(token->url_string) : Json();
     return context.out.PrintJson(facts);
   }
@@ -133,11 +132,7 @@ void CreateAndPrintToken(Context& context, TokenCreation how) {
 void PrintTokens(Context& context, const std::string& user) {
   const auto tokens = client::ListTokens(context.ClientOptions(), user);
   if (!tokens) return context.Fail("", tokens.error());
-  if (context.options.json) {
-    Json list = Json::array();
-    for (const client::TokenInfo& token : *tokens) list.push_back(TokenAsJson(token));
-    return context.out.PrintJson({{"tokens", std::move(list)}});
-  }
+  if (context.options.json) return context.out.PrintJson({{"tokens", JsonOfEach(*tokens, TokenAsJson)}});
   Table table({{"NUMBER"}, {"OWNER"}, {"RENEWER"}, {"REAL USER"}, {"ISSUED"}, {"EXPIRES"}});
   const auto cell = [&context](const std::string& name) { return name.empty() ? "-" : context.out.Name(name); };
   for (const client::TokenInfo& token : *tokens) {

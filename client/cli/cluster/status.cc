@@ -22,7 +22,6 @@ Json MarginAsJson(const client::ClusterMargin& margin) {
 }
 
 Json ClusterStatusAsJson(const client::ClusterStatus& status) {
-  const auto or_null = [](const std::string& text) { return text.empty() ? Json() : Json(text); };
   Json checks = Json::array();
   for (const client::ClusterCheck& check : status.checks) {
     checks.push_back({{"name", check.name},
@@ -30,15 +29,15 @@ Json ClusterStatusAsJson(const client::ClusterStatus& status) {
                       {"alert", check.alert},
                       {"failures", check.failures},
                       {"findings", check.findings},
-                      {"summary", or_null(check.summary)},
+                      {"summary", TextOrNull(check.summary)},
                       {"remedy", check.remedy},
                       {"command", check.command}});
   }
   return {{"verdict", status.verdict},
           {"margin", status.margin ? MarginAsJson(*status.margin) : Json()},
-          {"margin_text", or_null(status.margin_text)},
-          {"cluster_id", or_null(status.cluster_id)},
-          {"active_master", or_null(status.active_master)},
+          {"margin_text", TextOrNull(status.margin_text)},
+          {"cluster_id", TextOrNull(status.cluster_id)},
+          {"active_master", TextOrNull(status.active_master)},
           {"checks", std::move(checks)}};
 }
 

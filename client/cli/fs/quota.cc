@@ -56,11 +56,7 @@ void ShowItems(Context& context, const Quota& quota) {
 }
 
 void Show(Context& context, const std::vector<Quota>& quotas) {
-  if (context.options.json) {
-    Json entries = Json::array();
-    for (const Quota& quota : quotas) entries.push_back(ItemisedFacts(quota));
-    return context.out.PrintJson({{"quotas", std::move(entries)}});
-  }
+  if (context.options.json) return context.out.PrintJson({{"quotas", JsonOfEach(quotas, ItemisedFacts)}});
   if (quotas.empty()) return context.out.Print("No quota.\n");
   using enum Table::Align;
   Table table({{"NAMES", kRight}, {"OF", kRight}, {"BYTES", kRight}, {"OF", kRight}, {"PATH"}});

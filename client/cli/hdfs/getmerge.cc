@@ -34,7 +34,7 @@ Result<> AddToMerge(Context& context, Client& client, const std::string& argumen
       merge->files.push_back(top);
       continue;
     }
-    auto listed = client.ForEachEntry(top.path, [&](FileStatus&& entry) {
+    PICKET_TRY(client.ForEachEntry(top.path, [&](FileStatus&& entry) {
       if (IsSpecial(entry.special)) {
         context.Warn(entry.path, fmt::format("left out: it is {}", NamesOf(entry).phrase));
       } else if (entry.type == client::FileType::kFile) {
@@ -42,8 +42,7 @@ Result<> AddToMerge(Context& context, Client& client, const std::string& argumen
       } else {
         context.Warn(entry.path, "left out: subdirectories are not merged");
       }
-    });
-    if (!listed) return listed;
+    }));
   }
   return {};
 }

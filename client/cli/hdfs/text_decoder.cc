@@ -94,9 +94,7 @@ client::Result<> TextDecoder::Add(std::string_view bytes) {
 }
 
 client::Result<> TextDecoder::Finish() {
-  if (!started_ && !head_.empty()) {
-    if (auto started = Start(); !started) return started;
-  }
+  if (!started_ && !head_.empty()) PICKET_TRY(Start());
   if (in_member_) return InvalidCompression("it ends too early");
   return {};
 }
@@ -105,9 +103,7 @@ client::Result<> TextDecoder::Start() {
   started_ = true;
   const bool gzip = head_.starts_with("\x1f\x8b");
   if (!gzip) {
-    if (auto decodable = CheckDecodable(path_, std::string_view(head_).substr(0, kSignatureBytes)); !decodable) {
-      return decodable;
-    }
+    PICKET_TRY(CheckDecodable(path_, std::string_view(head_).substr(0, kSignatureBytes)));
     if (path_.ends_with(".gz")) return InvalidCompression("its name ends in .gz, but it is not in gzip format");
   }
   if (gzip || path_.ends_with(".deflate")) {

@@ -168,10 +168,9 @@ struct VolumeCommand {
     client::Result<std::vector<client::Snapshot>> snapshots;
     if (list) {
       snapshots = client.Snapshots(top);
-    } else if (auto taken = client.TakeSnapshot(volume.path, words.size() > 1 ? words[1] : "")) {
-      snapshots->push_back(std::move(*taken));
     } else {
-      return std::unexpected(taken.error());
+      PICKET_ASSIGN(taken, client.TakeSnapshot(volume.path, words.size() > 1 ? words[1] : ""));
+      snapshots->push_back(std::move(taken));
     }
     if (!snapshots) return std::unexpected(snapshots.error());
     Json entries = Json::array();

@@ -25,9 +25,7 @@ Json FactsOf(const client::AdoptReport& report);
 
 template <class T>
 Json FactsOfEach(const std::vector<T>& items) {
-  Json array = Json::array();
-  for (const T& item : items) array.push_back(FactsOf(item));
-  return array;
+  return JsonOfEach(items, [](const T& item) { return FactsOf(item); });
 }
 
 }  // namespace picket::cli

@@ -12,6 +12,15 @@ namespace picket::cli {
 
 using Json = nlohmann::ordered_json;
 
+inline Json TextOrNull(const std::string& text) { return text.empty() ? Json() : Json(text); }
+
+template <class Items, class Convert>
+Json JsonOfEach(const Items& items, const Convert& convert) {
+  Json array = Json::array();
+  for (const auto& item : items) array.push_back(convert(item));
+  return array;
+}
+
 class Output {
  public:
   Output();

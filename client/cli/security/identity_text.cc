@@ -9,8 +9,6 @@
 namespace picket::cli {
 namespace {
 
-Json StringOrNull(const std::string& text) { return text.empty() ? Json() : Json(text); }
-
 // The serial is a string, because it exceeds the integers that JavaScript and jq keep exact.
 Json CertificateAsJson(const client::CertificateInfo& certificate) {
   return {{"serial", std::to_string(certificate.serial)},
@@ -21,8 +19,6 @@ Json CertificateAsJson(const client::CertificateInfo& certificate) {
 }  // namespace
 
 Json PrincipalAsJson(const client::Principal& principal) {
-  Json certificates = Json::array();
-  for (const auto& certificate : principal.certificates) certificates.push_back(CertificateAsJson(certificate));
   return {{"name", principal.name},
           {"role", principal.role},
           {"groups", principal.groups},
@@ -30,7 +26,7 @@ Json PrincipalAsJson(const client::Principal& principal) {
           {"acts_for", principal.acts_for},
           {"names", principal.names},
           {"revoked", principal.revoked},
-          {"certificates", std::move(certificates)},
+          {"certificates", JsonOfEach(principal.certificates, CertificateAsJson)},
           {"proxy_from", principal.proxy_from},
           {"imported", principal.imported},
           {"mount_only", principal.mount_only}};
@@ -47,10 +43,10 @@ void PrintIdentity(Context& context, const client::Identity& identity) {
     // Only the master knows these.
     if (!identity.mode.empty()) facts["groups"] = who.groups;
     if (!identity.mode.empty() && certified) facts["superuser"] = who.superuser;
-    facts["cluster_id"] = StringOrNull(identity.cluster_id);
+    facts["cluster_id"] = TextOrNull(identity.cluster_id);
     facts["master"] = identity.master;
-    facts["mode"] = StringOrNull(identity.mode);
-    facts["credentials"] = StringOrNull(identity.credentials);
+    facts["mode"] = TextOrNull(identity.mode);
+    facts["credentials"] = TextOrNull(identity.credentials);
     facts["certificate"] = certified ? CertificateAsJson(identity.certificate) : Json();
     if (!identity.fingerprint.empty()) facts["fingerprint"] = identity.fingerprint;
     return context.out.PrintJson(facts);
@@ -82,7 +78,7 @@ void PrintInvitation(Context& context, const std::string& role, const std::strin
   if (!invitation) return context.Fail("", invitation.error());
   Output::MakePrivate();
   if (context.options.json) {
-    return context.out.PrintJson({{"name", StringOrNull(name)}, {"role", role}, {"invitation", *invitation}});
+    return context.out.PrintJson({{"name", TextOrNull(name)}, {"role", role}, {"invitation", *invitation}});
   }
   context.out.Print("{}\n", *invitation);
   if (!context.out.is_terminal()) return;

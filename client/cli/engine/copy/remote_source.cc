@@ -8,6 +8,16 @@
 #include "common/base/error.h"
 
 namespace picket::cli {
+namespace {
+
+client::Error SourceChanged(const client::FileStatus& opened, std::string_view how) {
+  return {.kind = client::ErrorKind::kConflict,
+          .code = "SOURCE_CHANGED",
+          .message = fmt::format("{} was {} while it was read", opened.path, how),
+          .next_step = "try again, or read it from a snapshot (picket snapshot create)"};
+}
+
+}  // namespace
 
 client::Result<> CheckUnchanged(client::Client& client, const client::FileStatus& opened, uint64_t bytes,
                                 Growth growth) {
@@ -33,21 +43,14 @@ client::Result<> CheckUnchanged(client::Client& client, const client::FileStatus
     if (!now->open) return {};
     if (const auto state = client.ShowLease(opened.path); state && state->lease.lock) return {};
   }
-  return std::unexpected(
-      client::Error{.kind = ErrorKind::kConflict,
-                    .code = "SOURCE_CHANGED",
-                    .message = fmt::format("{} was opened for writing while it was read", opened.path),
-                    .next_step = "try again, or read it from a snapshot (picket snapshot create)"});
+  return std::unexpected(SourceChanged(opened, "opened for writing"));
 }
 
 client::Error CauseOfFailedRead(client::Client& client, const client::FileStatus& opened, client::Error failure) {
   if (failure.kind != client::ErrorKind::kUnavailable) return failure;
   const auto now = client.Stat(opened.path);
   if (!now || now->inode != opened.inode || now->open || now->length >= opened.length) return failure;
-  return {.kind = client::ErrorKind::kConflict,
-          .code = "SOURCE_CHANGED",
-          .message = fmt::format("{} was truncated while it was read", opened.path),
-          .next_step = "try again, or read it from a snapshot (picket snapshot create)"};
+  return SourceChanged(opened, "truncated");
 }
 
 client::Result<std::vector<ByteRange>> StoredRanges(client::Client& client, const client::FileStatus& opened) {
@@ -55,11 +58,7 @@ client::Result<std::vector<ByteRange>> StoredRanges(client::Client& client, cons
   // The chunks were found by path, and the holes of another file would become zeros in the copy.
   PICKET_ASSIGN(now, client.Stat(opened.path));
   if (now.inode != opened.inode || now.mod_revision != opened.mod_revision) {
-    return std::unexpected(
-        client::Error{.kind = client::ErrorKind::kConflict,
-                      .code = "SOURCE_CHANGED",
-                      .message = fmt::format("{} was changed while it was read", opened.path),
-                      .next_step = "try again, or read it from a snapshot (picket snapshot create)"});
+    return std::unexpected(SourceChanged(opened, "changed"));
   }
   std::vector<ByteRange> ranges;
   for (const client::ChunkInfo& chunk : chunks) {
