@@ -21,8 +21,8 @@ constexpr size_t kMaxCountedOnDemand = 16384;  // sessions
 
 uint32_t InMillis(Nanos n) { return static_cast<uint32_t>(n / 1ms); }
 
-SessionTable::Holder HolderFromRecord(const record::Holder& r, Mono now) {
-  SessionTable::Holder holder{ClientId(r.client()), r.writer_id(), now};
+SessionTable::Holder HolderFromRecord(uint64_t client, const auto& r, Mono now) {
+  SessionTable::Holder holder{ClientId(client), r.writer_id(), now};
   if (r.has_user()) holder.user = r.user();
   holder.locked_path = r.locked_path();
   if (r.has_sequencer()) holder.sequencer = r.sequencer();
@@ -42,12 +42,9 @@ SessionTable::Session FromRecord(InodeId inode, const record::Session& r, Mono n
   s.inode = inode;
   s.generation = Generation(r.generation());
   s.mode = r.mode() == 0 ? proto::EXCLUSIVE : static_cast<proto::SessionMode>(r.mode());
-  s.holders.push_back({ClientId(r.holder()), r.writer_id(), now});
-  if (r.has_user()) s.holders.back().user = r.user();
-  s.holders.back().locked_path = r.locked_path();
-  if (r.has_sequencer()) s.holders.back().sequencer = r.sequencer();
-  for (const record::Holder& other : r.others()) s.holders.push_back(HolderFromRecord(other, now));
-  if (r.has_successor()) s.successor = HolderFromRecord(r.successor(), now);
+  s.holders.push_back(HolderFromRecord(r.holder(), r, now));
+  for (const record::Holder& other : r.others()) s.holders.push_back(HolderFromRecord(other.client(), other, now));
+  if (r.has_successor()) s.successor = HolderFromRecord(r.successor().client(), r.successor(), now);
   s.first_generation = Generation(r.first_generation() != 0 ? r.first_generation() : r.generation());
   s.durable_chunks = r.durable_chunks();
   s.published_length = r.published_length();

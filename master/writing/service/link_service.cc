@@ -68,6 +68,7 @@ Result<proto::NewNameResponse> LinkService::MakeNode(const proto::MakeNodeReques
   if (request.has_special()) PICKET_TRY(CheckSpecialFile(request.special()));
   OpenFiles::CreateSpec spec;
   spec.overwrite = request.overwrite();
+  spec.parents = request.parents();
   spec.as = {request.owner(), request.group(), request.mode(), request.umasked_bits()};
   spec.default_replication = defaults_.replication;
   spec.default_chunk_size = defaults_.chunk_size;
@@ -75,11 +76,7 @@ Result<proto::NewNameResponse> LinkService::MakeNode(const proto::MakeNodeReques
   PICKET_TRY(CheckNewName(at, request.overwrite()));
   if (at.blocked || !request.parents()) PICKET_TRY(at.CheckParent());
   PICKET_ASSIGN(site, files_.Survey(spec, &at));
-  if (!at.has_parent()) {
-    const auto parents_as = names_.OwnershipOfParents(spec.as, spec.parents_mode, *at.directory);
-    PICKET_ASSIGN(made, names_.MakeDirectory(batch, &at, true, parents_as, 1));
-    at.directory = std::move(made);
-  }
+  PICKET_TRY(files_.MakeParents(batch, spec, &at));
 
   Entry file = files_.NewFile(batch, *at.directory, spec);
   file.inode.set_replication(site.layout.replication);
