@@ -62,12 +62,11 @@ Status ListDefaults(const Namespace& names, const Path& path, const Entry& entry
     const Path source = path.Prefix(path.names().size() - std::min(applied.distance, path.names().size()));
     // Above the top of a snapshot, the names of the path no longer match the levels of the tree.
     const bool above_top = applied.distance > 0 && path.IsInSnapshot() && !source.Parent().IsInSnapshot();
-    const Result<std::string> text = above_top ? PathIfAbove(names, applied.source, path) : source.Absolute();
-    if (!text) return Fail(text.error());
+    PICKET_ASSIGN(text, above_top ? PathIfAbove(names, applied.source, path) : source.Absolute());
     proto::InheritedDefault* const listed = response->add_defaults();
     listed->set_name(std::string(applied.name));
     listed->set_value(applied.value);
-    listed->set_source(*text);
+    listed->set_source(text);
   }
   previous_release::CompleteCodingResponse(response);
   return {};
@@ -125,26 +124,25 @@ Result<proto::CodingResponse> CodingService::Change(const proto::CodingRequest& 
   if (!both && !sets && request.action() != proto::CodingRequest::UNSET) {
     return Fail(Code::kUnsupported, "this master does not know that action on a coding policy");
   }
-  const auto at = CheckAccess(names_, request);
-  if (!at) return Fail(at.error());
-  PICKET_TRY(CheckOutsideTrash(at->path));
-  PICKET_TRY(files_.CheckTarget(request.conditions(), *at));
+  PICKET_ASSIGN(at, CheckAccess(names_, request));
+  PICKET_TRY(CheckOutsideTrash(at.path));
+  PICKET_TRY(files_.CheckTarget(request.conditions(), at));
   PICKET_ASSIGN(directory, TargetOf(at));
-  if (both) PICKET_TRY(ChangeDefaults(request.defaults(), at->path, &directory));
+  if (both) PICKET_TRY(ChangeDefaults(request.defaults(), at.path, &directory));
   if (!directory.is_directory()) {
-    return Fail(Error(Code::kNotDirectory, fmt::format("{} is not a directory", at->path.Quoted()))
+    return Fail(Error(Code::kNotDirectory, fmt::format("{} is not a directory", at.path.Quoted()))
                     .WithNextStep("set the coding policy of its directory"));
   }
   if (!sets && request.must_exist() && !directory.inode.has_coding()) {
-    return Fail(Code::kConflict, fmt::format("{} has no coding policy of its own", at->path.Quoted()));
+    return Fail(Code::kConflict, fmt::format("{} has no coding policy of its own", at.path.Quoted()));
   }
   directory.inode.clear_coding();
   if (sets) {
     PICKET_ASSIGN(policy, ValidPolicy(request.policy()));
-    PICKET_TRY(CheckMaySetPolicy(names_, request.caller(), at->path, policy));
+    PICKET_TRY(CheckMaySetPolicy(names_, request.caller(), at.path, policy));
     *directory.inode.mutable_coding() = std::move(policy);
   }
-  auto response = Describe(at->path, directory);
+  auto response = Describe(at.path, directory);
   if (!response) return response;
 
   // Nothing can fail from here on.
@@ -155,7 +153,7 @@ Result<proto::CodingResponse> CodingService::Change(const proto::CodingRequest& 
   }
   names_.PutInode(batch, &directory);
   const uint32_t flags = both && request.defaults().has_replication() ? kEventReplication : 0;
-  NoteEvent(batch, EventOf(EventKind::kAttributes, directory, flags), at->path);
+  NoteEvent(batch, EventOf(EventKind::kAttributes, directory, flags), at.path);
   walker_.OnPolicyChanged(directory.id);
   return response;
 }

@@ -118,7 +118,7 @@ Status LockMarks::CheckNoMarkWasLost(const Path& path, InodeId file) const {
 Status LockMarks::CheckNoTokenIsNeeded(const Path& path, InodeId file) const {
   PICKET_ASSIGN(row, Read(path));
   if (row.has_value()) return PICKET_MUTANT(mark_required) ? Status() : Fail(TokenRequired(path));
-  // Other locks must go on working for the programs of earlier releases.
+  // Locks that belong to no guard must go on working after a restore.
   return names_.guards().IsLock(file) && !PICKET_MUTANT(mark_lost_of_guard) ? CheckNoMarkWasLost(path, file) : Status();
 }
 
@@ -212,8 +212,7 @@ Status LockMarks::Put(Batch* batch, const proto::Caller& caller, const Path& pat
 
 Status LockMarks::Count(Batch* batch, const std::string& creator, bool added, uint64_t limit_of_user) const {
   const auto count = [&](const std::string& key, uint64_t limit, const std::string& whose) -> Status {
-    PICKET_ASSIGN(counter, ReadCounter(key));
-    const uint64_t before = counter;
+    PICKET_ASSIGN(before, ReadCounter(key));
     if (added && before >= limit) {
       return Fail(
           Error(Code::kNoSpace, fmt::format("{} has reached the limit of {} locks with outside tokens", whose, limit))

@@ -131,10 +131,9 @@ Status CheckPlacesInCopy(const Namespace& names, const SessionTable& sessions, c
     return at.guard == at.id ? CheckReplacement(names, sessions, request, at) : Status();
   }
   if (!HasMirrorGuard(names, copy)) return Fail(NotDormant(at.path, " that has its mirror's guard"));
-  const auto directory = WithoutMirrorGuard(names, copy.id, at);
-  const auto file = WithoutMirrorGuard(names, copy.id, lock);
-  if (!directory || !file) return Fail(directory ? file.error() : directory.error());
-  return CheckGuardPlaces(names, caller, *directory, *file);
+  PICKET_ASSIGN(directory, WithoutMirrorGuard(names, copy.id, at));
+  PICKET_ASSIGN(file, WithoutMirrorGuard(names, copy.id, lock));
+  return CheckGuardPlaces(names, caller, directory, file);
 }
 
 Status CheckGuardLimits(const Namespace& names, const proto::Caller& caller, const Resolved& at) {

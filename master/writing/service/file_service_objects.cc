@@ -41,10 +41,9 @@ Result<Entry> FileService::PutDirectoryObject(const proto::MkdirRequest& request
 Status FileService::RewriteDirectoryObject(Resolved* at, bool implicit, const ObjectAttributeList& attributes,
                                            Batch* batch) {
   Entry& directory = *at->target;
-  auto xattrs = XattrsOf(store_, directory);
-  if (xattrs) xattrs = WithObjectAttributes(std::move(*xattrs), attributes, at->path);
-  if (!xattrs) return Fail(xattrs.error());
-  PutXattrs(batch, *xattrs, &directory);
+  PICKET_ASSIGN(present, XattrsOf(store_, directory));
+  PICKET_ASSIGN(xattrs, WithObjectAttributes(std::move(present), attributes, at->path));
+  PutXattrs(batch, xattrs, &directory);
   directory.stays_implicit = true;
   directory.inode.set_implicit(implicit);
   if (implicit) directory.inode.clear_public_read();

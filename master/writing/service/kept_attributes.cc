@@ -90,9 +90,8 @@ Status KeptAttributeRules::Plan(const proto::CreateRequest& request, const Resol
     spec->as.shares_file = rules.acl == proto::CANNED_NONE ? !spec->as.kept_acl : rules.acl != proto::CANNED_PRIVATE;
   }
   if (xattrs->xattrs().empty() && request.object_attributes().empty()) return {};
-  xattrs = WithObjectAttributes(std::move(*xattrs), request.object_attributes(), at.path);
-  if (!xattrs) return Fail(xattrs.error());
-  spec->xattrs = std::move(*xattrs);
+  PICKET_ASSIGN(merged, WithObjectAttributes(std::move(*xattrs), request.object_attributes(), at.path));
+  spec->xattrs = std::move(merged);
   return {};
 }
 
