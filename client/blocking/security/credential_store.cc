@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <ranges>
 
 #include "client/blocking/settings.h"
 #include "common/base/ascii.h"
@@ -47,10 +48,7 @@ std::vector<std::string> StoredCredentials() {
     found.emplace_back(fs::last_write_time(entry->path() / kIdentityPem, unknown), entry->path());
   }
   std::ranges::sort(found, std::greater());
-  std::vector<std::string> directories;
-  directories.reserve(found.size());
-  for (auto& [written, directory] : found) directories.push_back(std::move(directory));
-  return directories;
+  return std::ranges::to<std::vector>(std::views::values(found));
 }
 
 std::vector<Endpoint> MastersAtLogin(const std::string& directory) {

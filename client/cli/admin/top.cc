@@ -9,17 +9,13 @@
 namespace picket::cli {
 namespace {
 
-Json UserLoadsAsJson(const std::vector<client::UserLoad>& loads) {
-  Json rows = Json::array();
-  for (const client::UserLoad& load : loads) {
-    rows.push_back({{"user", load.user},
-                    {"busy_1m", load.busy_1m},
-                    {"busy_15m", load.busy_15m},
-                    {"requests_1m", load.requests_1m},
-                    {"requests_15m", load.requests_15m},
-                    {"waiting", load.waiting}});
-  }
-  return rows;
+Json UserLoadAsJson(const client::UserLoad& load) {
+  return {{"user", load.user},
+          {"busy_1m", load.busy_1m},
+          {"busy_15m", load.busy_15m},
+          {"requests_1m", load.requests_1m},
+          {"requests_15m", load.requests_15m},
+          {"waiting", load.waiting}};
 }
 
 void PrintTop(Output& out, const client::TopUsers& top) {
@@ -56,9 +52,9 @@ int RunTop(Context& context) {
   if (!top) {
     context.Fail("", top.error());
   } else if (context.options.json) {
-    context.out.PrintJson({{"master", UserLoadsAsJson(top->master)},
-                           {"disks", UserLoadsAsJson(top->disks)},
-                           {"gateways", UserLoadsAsJson(top->gateways)},
+    context.out.PrintJson({{"master", JsonOfEach(top->master, UserLoadAsJson)},
+                           {"disks", JsonOfEach(top->disks, UserLoadAsJson)},
+                           {"gateways", JsonOfEach(top->gateways, UserLoadAsJson)},
                            {"limits", UserLimitsAsJson(top->limits)},
                            {"all_users", top->all_users}});
   } else {

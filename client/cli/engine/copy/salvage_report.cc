@@ -23,18 +23,16 @@ std::string DescribeLoss(const client::LostRange& range) {
 client::Result<uint64_t> SalvageReport::Copy(client::Client& client, const client::FileStatus& file,
                                              const std::function<client::Result<>(uint64_t, std::string_view)>& write) {
   uint64_t length = 0;
-  const auto lost = client::SalvageFile(context_.ClientOptions(), file, [&](std::string_view bytes) {
-    return write(std::exchange(length, length + bytes.size()), bytes);
-  });
-  if (!lost) return std::unexpected(lost.error());
+  const auto take = [&](std::string_view bytes) { return write(std::exchange(length, length + bytes.size()), bytes); };
+  PICKET_ASSIGN(lost, client::SalvageFile(context_.ClientOptions(), file, take));
   PICKET_TRY(CheckUnchanged(client, file, length));
   const std::lock_guard lock(mutex_);
-  for (const client::LostRange& range : *lost) {
+  for (const client::LostRange& range : lost) {
     context_.Warn(file.path, DescribeLoss(range));
     ranges_.push_back(
         {{"path", file.path}, {"offset", range.offset}, {"length", range.length}, {"may_return", range.may_return}});
   }
-  if (file.open && !lost->empty()) {
+  if (file.open && !lost.empty()) {
     context_.Warn(file.path, "it is open; more may be readable after a superuser has run 'picket chunk mend' on it");
   }
   return length;
@@ -42,12 +40,12 @@ client::Result<uint64_t> SalvageReport::Copy(client::Client& client, const clien
 
 client::Result<uint64_t> SalvageReport::CopyTo(int fd, client::Client& client, const client::FileStatus& file) {
   PICKET_TRY(SetLocalLength(fd, 0));
-  auto length = Copy(client, file, [fd](uint64_t offset, std::string_view bytes) -> client::Result<> {
+  const auto write = [fd](uint64_t offset, std::string_view bytes) -> client::Result<> {
     if (!Interrupted()) return WriteLocalSparseAt(fd, offset, bytes);
     return std::unexpected(InterruptedError("nothing was left behind"));
-  });
-  if (!length) return length;
-  PICKET_TRY(SetLocalLength(fd, *length));
+  };
+  PICKET_ASSIGN(length, Copy(client, file, write));
+  PICKET_TRY(SetLocalLength(fd, length));
   return length;
 }
 

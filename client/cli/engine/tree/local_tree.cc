@@ -1,6 +1,7 @@
 #include "client/cli/engine/tree/local_tree.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -58,9 +59,7 @@ PlannedItem ItemOf(const LocalStatus& status, std::string source, std::string ta
 }
 
 Walk LocalWalk(std::vector<LocalRoot> roots, const LocalWalkOptions& options) {
-  std::vector<std::string> targets;
-  targets.reserve(roots.size());
-  for (const LocalRoot& root : roots) targets.push_back(root.target);
+  const auto targets = std::ranges::to<std::vector>(std::views::transform(roots, &LocalRoot::target));
   return WithoutCollisions(targets, [roots = std::move(roots), options](const Sink& sink) {
     LocalWalker walker(options, sink);
     return std::ranges::all_of(roots, [&](const LocalRoot& root) { return walker.Visit(root.source, root.target); });
