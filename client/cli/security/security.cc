@@ -89,7 +89,7 @@ int RunSecurity(Context& context, const SecurityArguments& arguments) {
     return context.Finish();
   }
   bool already_rotating = false;
-  const auto status = [&] {
+  const auto status = [&]() -> client::Result<client::SecurityStatus> {
     if (verb == "status") return client::GetSecurityStatus(options);
     if (verb == "confirm-key") return client::ConfirmSavedKey(options, words[1]);
     if (verb == "rotate-ca" && !context.options.json) {
