@@ -96,8 +96,9 @@ CLIENTS = Environment("conda", "Hadoop, Spark and the other clients", (
 # For the jars of Hadoop 3.3.4.
 OLD_HADOOP = Environment("conda-hadoop-3.3", "Hadoop 3.3", ("--no-deps", "--no-pyc", "python=3.11", "pyspark=3.5.5"))
 DELTA = Environment("conda-delta", "delta-rs", ("--no-pyc", "python=3.12", "deltalake=1.5.0"))
+# Newer builds of awscli and pyarrow need different versions of aws-c-auth.
 DATA_TOOLS = Environment("conda-data", "the S3 clients and Python's data tools", (
-    "--no-pyc", "python=3.12", "boto3=1.43.107", "awscli=2.36.47", "pyarrow=25.0.0", "python-duckdb=1.5.1",
+    "--no-pyc", "python=3.12", "boto3=1.43.107", "awscli=2.34.24", "pyarrow=24.0.0", "python-duckdb=1.5.1",
     "deltalake=1.5.0", "fsspec=2026.9.0", "pandas=3.0.6", "polars=1.44.2",
     "dask-core=2026.8.0", "pytest", "requests"))
 S3_TOOLS = Environment("conda-s3", "MinIO, nginx and DuckDB's S3 client", (
