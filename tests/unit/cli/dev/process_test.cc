@@ -101,9 +101,9 @@ TEST_F(DevTest, StateSurvivesAndForeignDirectoriesAreRefused) {
   EXPECT_EQ(loaded->members[1].address(), "127.0.0.1:12345");
   EXPECT_EQ(loaded->settings, state.settings);
 
-  auto lock = StateLock::Take(layout);
+  auto lock = LockState(layout);
   ASSERT_TRUE(lock);
-  EXPECT_EQ(StateLock::Take(layout).error().code, kExitConflict);
+  EXPECT_EQ(LockState(layout).error().code, kExitConflict);
 
   const Layout foreign(dir_);  // holds files, but no marker
   EXPECT_EQ(LoadState(foreign).error().code, kExitConflict);
