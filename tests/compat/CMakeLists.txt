@@ -2,6 +2,7 @@
 add_executable(released_program released_program.cc released_administration.cc released_files.cc released_hadoop.cc
   released_locks.cc released_types.cc)
 target_link_libraries(released_program PRIVATE picket_client_archive)
+target_include_directories(released_program PRIVATE ${PROJECT_SOURCE_DIR})
 target_compile_options(released_program PRIVATE -O0)
 
 add_library(picket-clock-shim SHARED clock_shim.cc)
