@@ -150,7 +150,7 @@ Outcome<std::shared_ptr<MounterService::Process>> MounterService::Start(const mo
   return process;
 }
 
-void MounterService::Supervise(const std::string& directory, std::vector<std::string> words,
+void MounterService::Supervise(const std::string& directory, const std::vector<std::string>& words,
                                const std::shared_ptr<Process>& process) {
   std::array<int, 2> ends{-1, -1};
   const bool piped = ::pipe2(ends.data(), O_CLOEXEC) == 0;

@@ -44,7 +44,8 @@ class MounterService final : public mounter::Mounter::Service {
   Outcome<> AwaitMount(grpc::ServerContext& context, const mounter::MountRequest& request);
   Outcome<std::shared_ptr<Process>> Start(const mounter::MountRequest& request, Lock& lock);
   // The thread that starts a process, notices its mount, copies its log and reaps it.
-  void Supervise(const std::string& directory, std::vector<std::string> words, const std::shared_ptr<Process>& process);
+  void Supervise(const std::string& directory, const std::vector<std::string>& words,
+                 const std::shared_ptr<Process>& process);
   Outcome<> End(grpc::ServerContext& context, const std::string& directory, Lock& lock);
   static void AskToStop(Process* process);
 

@@ -20,7 +20,7 @@ Result<Resolved> ResolveKeptFile(const Namespace& names, const proto::Caller* ca
   Path path = Path().Child(PathAt(id.value));
   path.set_anchor({.inode = id.value, .depth = 1, .nameless = true});
   return Resolved{
-      .path = std::move(path), .depth = 1, .id = id, .directory = std::move(root), .target = std::move(*file)};
+      .path = std::move(path), .depth = 1, .id = id, .directory = std::move(root), .target = std::move(file)};
 }
 
 // `below` appended to the path of the inode `start`, which is not told if the result is too long.

@@ -82,7 +82,8 @@ class InstallDeps(unittest.TestCase):
 
     def test_the_quickstart_gets_no_clang_and_gcc_from_conda_forge_only_if_it_is_too_old(self) -> None:
         old = {"g++": "echo g++ 14.2.0", "micromamba": MICROMAMBA}
-        self.assertEqual(self.install("debian 13", clang(22) + boost("1.83"), [], stand_ins=old, more=()), boost("1.83"))
+        self.assertEqual(self.install("debian 13", clang(22) + boost("1.83"), [], stand_ins=old, more=()),
+                         boost("1.83"))
         self.assertIn("--channel conda-forge gxx=16", self.calls)
         self.install("debian 13", [], UNVERSIONED + boost("1.83"), stand_ins=old | {"g++-17": "echo 17.1.0"}, more=())
         self.assertEqual(self.calls, "")
