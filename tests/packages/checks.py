@@ -42,7 +42,8 @@ class Site:
         commands, clipboard = 0, ""
         for where, script in guide.steps(self.docs / page, start, end):
             if where == "client" and "ann.invitation" in script:
-                shutil.copy(self.master.home / "ann.invitation", self.client.home)
+                copy = shutil.copy(self.master.home / "ann.invitation", self.client.home)
+                shutil.chown(copy, self.client.home.stat().st_uid)  # only its owner can read it
             printed = [machine.sh(script, stdin=clipboard) for machine in machines[where]]
             clipboard = "\n".join(re.findall(r"picket-invitation\S+", "\n".join(printed)))
             commands += len(script.splitlines()) * len(printed)
