@@ -14,6 +14,7 @@
 #include "common/identity/restore_report_text.h"
 #include "master/metadata/store/keys.h"
 #include "master/metadata/store/timeline.h"
+#include "master/operations/disaster/lost_rights.h"
 #include "master/operations/disaster/metadata_replay.h"
 #include "master/operations/disaster/security_merge.h"
 #include "master/operations/security/authority.h"
@@ -316,6 +317,9 @@ class ClusterRestore {
     for (const auto& [at, server] : survey_.answered()) {
       timeline = std::max(timeline, server.hello.timeline());
       report.set_seen_revision(std::max(report.seen_revision(), server.seen_revision));
+      if (server.hello.epoch().number() > outline.LastActivation().epoch()) {
+        report.set_seen_revision(std::max(report.seen_revision(), report.revision() + 1));  // that master's start
+      }
       const auto same = [&](const proto::Hop& hop) {
         return hop.server() == server.hello.server() && EndpointOf(hop) == at;
       };
@@ -351,6 +355,8 @@ class ClusterRestore {
     if (!keys_.authorities.empty()) {
       rows[Principals::StateKey()] = RestoredSecurity(verified.outline).SerializeAsString();
     }
+    const bool goes_back = !verified.base.backup.empty() || !EvidenceOfLoss(verified).empty();
+    rows[keys::Counter(kRestoreGoesBack)] = keys::EncodeU64(goes_back ? 1 : 0);
     rows[keys::Counter(keys::kRestore)] = report.SerializeAsString();
     PICKET_CO_TRY(co_await filler->Commit(std::move(rows), verified.outline.LastActivation().epoch()));
     co_return co_await filler->Checkpoint(report.revision() + 1);

@@ -8,20 +8,12 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/metadata/namespace/content_tag.h"
-#include "master/metadata/namespace/public_access.h"
 #include "master/metadata/store/keys.h"
+#include "master/operations/disaster/lost_rights.h"
 #include "master/writing/leases/attempt.h"
 #include "proto/archive.pb.h"
 
 namespace picket {
-namespace {
-
-std::string NewMode(uint32_t mode, uint32_t old_mode) {
-  return fmt::format("mode is now {:04o} instead of {:04o}, because a later change of its rights would be lost", mode,
-                     old_mode);
-}
-
-}  // namespace
 
 std::vector<Replica> ChunkAdopter::AheadOf(ChunkId chunk, const record::Chunk* record) const {
   std::vector<Replica> replicas = t_.locations.Of(chunk);
@@ -112,7 +104,7 @@ Result<bool> ChunkAdopter::AdoptNow(ChunkId chunk, const Actor* actor, proto::Ad
   const uint32_t old_mode = mode();
   PICKET_TRY(Place(actor, chunk, plan.record));
   if (mode() != old_mode) {
-    *response->mutable_replicas()->rbegin()->mutable_action() += "; the file's " + NewMode(mode(), old_mode);
+    *response->mutable_replicas()->rbegin()->mutable_action() += "; the file's " + NarrowedModeText(mode(), old_mode);
   }
   return true;
 }
@@ -171,7 +163,8 @@ Status ChunkAdopter::PlaceIn(Batch* batch, ChunkId chunk, const record::Chunk& r
 Result<bool> ChunkAdopter::HasAllMetadata() const {
   PICKET_ASSIGN(row, t_.store.GetAs<proto::RestoreReport>(keys::Counter(keys::kRestore)));
   const proto::RestoreReport restore = row.value_or(proto::RestoreReport());
-  return restore.phase() == proto::RestoreReport::FENCED && restore.seen_revision() <= restore.revision();
+  PICKET_ASSIGN(has_lost, MayHaveLostChanges(t_.store, restore));
+  return restore.phase() == proto::RestoreReport::FENCED && !has_lost;
 }
 
 Status ChunkAdopter::NoteNewerContent(Batch* batch, Entry* file) {
@@ -185,12 +178,11 @@ Status ChunkAdopter::NoteNewerContent(Batch* batch, Entry* file) {
   PICKET_ASSIGN(path, t_.names.PathOf(file->id));
   const std::string name = path ? path->Quoted() : "File " + ToString(file->id);
   const uint32_t mode = file->inode.mode();
-  if (!PICKET_MUTANT(adopt_makes_private)) file->inode.set_mode(mode & 0700);
-  PICKET_TRY(FollowRightsOfOthers(t_.names, batch, /*sets_others=*/true, file));
+  PICKET_ASSIGN(narrowed, LeaveToOwner(t_.names, batch, file));
   std::string note = name + " has newer content.";
   const bool is_noted = std::ranges::any_of(notes_, [&](const std::string& other) { return other.starts_with(note); });
-  if (mode != file->inode.mode()) {
-    note += " Its " + NewMode(file->inode.mode(), mode) + ".";
+  if (narrowed) {
+    note += " Its " + NarrowedModeText(file->inode.mode(), mode) + ".";
     PICKET_LOG(env_, kWarning, "{}", note);
   }
   if (!is_noted && notes_.size() < kMaxNotes) notes_.push_back(std::move(note));

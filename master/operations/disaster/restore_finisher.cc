@@ -12,7 +12,9 @@
 #include "master/chunks/servers/announce.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/store/keys.h"
+#include "master/operations/disaster/adopt_chunks.h"
 #include "master/operations/disaster/chunkserver_survey.h"
+#include "master/operations/disaster/lost_rights.h"
 #include "master/writing/guards/guard_listing.h"
 
 namespace picket {
@@ -30,6 +32,21 @@ size_t CountRestoredSessions(const SessionTable& sessions) {
   return count;
 }
 
+// The recovery of its lease gives a file what was written since, with or without an adoption.
+Status LeaveOpenFileToOwner(Env& env, const Namespace& names, Batch* batch, Entry file, proto::RestoreReport* report) {
+  const uint32_t mode = file.inode.mode();
+  PICKET_ASSIGN(narrowed, LeaveToOwner(names, batch, &file));
+  names.PutInode(batch, &file);
+  if (!narrowed) return {};
+  PICKET_ASSIGN(path, names.PathOf(file.id));
+  const std::string note =
+      fmt::format("{} was open for writing. Its {}.", path ? path->Quoted() : "File " + ToString(file.id),
+                  NarrowedModeText(file.inode.mode(), mode));
+  PICKET_LOG(env, kWarning, "{}", note);
+  if (report->ended_sessions() < ChunkAdopter::kMaxNotes) report->add_warnings(note);
+  return {};
+}
+
 }  // namespace
 
 Task<Status> RestoreFinisher::Load() {
@@ -43,6 +60,7 @@ Task<Status> RestoreFinisher::Load() {
 }
 
 Task<Status> RestoreFinisher::FenceThePast() {
+  PICKET_CO_ASSIGN(has_lost, MayHaveLostChanges(in_.store, report_));
   Batch batch;
   for (const auto& [id, attachment] : in_.attachments.all()) {
     if (!attachment.ended()) report_.set_ended_mounts(report_.ended_mounts() + 1);
@@ -55,7 +73,11 @@ Task<Status> RestoreFinisher::FenceThePast() {
       PICKET_CO_ASSIGN(file, in_.names.Get(session.inode));
       in_.sessions.DropSuccessor(&batch, session.inode, kRestoredReason);
       file.inode.set_generation(in_.sessions.BeginRecovery(&batch, session.inode, kRestoredReason).generation.value);
-      in_.names.PutUnchanged(&batch, file);
+      if (has_lost && (file.inode.mode() & 077) != 0) {
+        PICKET_CO_TRY(LeaveOpenFileToOwner(env_, in_.names, &batch, file, &report_));
+      } else {
+        in_.names.PutUnchanged(&batch, file);
+      }
       report_.set_ended_sessions(report_.ended_sessions() + 1);
     }
     // After a crash, the next master ends these sessions again.

@@ -245,6 +245,36 @@ TEST_F(OlderBackup, ANewerSecretDoesNotGetTheModeOfTheBackup) {
   EXPECT_THAT(report_.warnings(), testing::Contains(HasSubstr("mode is now 0700 instead of 0754")).Times(1));
 }
 
+TEST_F(OlderBackup, ANewerSecretStaysPrivateAfterALaterMasterHasStarted) {
+  ASSERT_TRUE(Do(fs_->SetMode("/d/f", 0754)));
+  BackUp();
+  ASSERT_TRUE(Do(fs_->SetMode("/d/f", 0600)));
+  Append("/d/f", 3 * kMiB, 1000);
+  Kill(m(0));
+  StartMaster(0);
+  world_.RunFor(5s);
+  LoseMasters();
+  for (size_t i = 0; i < servers_.size(); ++i) {  // they forget the revisions of that master
+    Kill(s(i));
+    StartServer(i);
+  }
+  Restore(FromBackup());
+  EXPECT_EQ(Do(fs_->Stat("/d/f"))->mode(), 0700U);
+  EXPECT_GT(report_.seen_revision(), report_.revision());
+}
+
+TEST_F(OlderBackup, ANewerSecretStaysPrivateInAFileThatWasOpen) {
+  ASSERT_TRUE(Do(fs_->SetMode("/d/f", 0754)));
+  const auto writer = BeginAppend("/d/f", 3 * kMiB, 1000);
+  BackUp();
+  ASSERT_TRUE(Do(fs_->SetMode("/d/f", 0600)));
+  ASSERT_TRUE(Do(writer->Write(PatternBuffer(1, (3 * kMiB) + 1000, 1000))) && Do(writer->Flush()));
+  Restore(FromBackup());
+  world_.RunFor(2min);
+  EXPECT_EQ(Differs("/d/f", (3 * kMiB) + 2000), "");
+  EXPECT_EQ(Do(fs_->Stat("/d/f"))->mode(), 0700U);
+}
+
 TEST_F(OlderBackup, ASnapshotKeepsItsBytes) {
   ASSERT_TRUE(Snapshot(proto::SnapshotRequest::CREATE, "/d", "safe"));
   BackUp();

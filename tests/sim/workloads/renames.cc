@@ -241,28 +241,29 @@ Task<> Renames::Act(Program* program) {
   const char kind = KindOf(path);
   const uint64_t pick = rng_.Below(20);
   if (pick < 5) {
-    co_await Make(program, {.verb = NameKernel::Verb::kRename, .path = path, .other = PathLike(path)});
+    std::ignore = co_await Make(program, {.verb = NameKernel::Verb::kRename, .path = path, .other = PathLike(path)});
   } else if (pick < 9) {
     const NameKernel::Verb verb = kind == 'd'   ? NameKernel::Verb::kMkdir
                                   : kind == 'l' ? NameKernel::Verb::kSymlink
                                                 : NameKernel::Verb::kCreate;
-    co_await Make(program, {.verb = verb, .path = path, .other = SomeTarget()});
+    std::ignore = co_await Make(program, {.verb = verb, .path = path, .other = SomeTarget()});
   } else if (pick < 12) {
-    co_await Make(program, {.verb = NameKernel::Verb::kChmod, .path = path});
+    std::ignore = co_await Make(program, {.verb = NameKernel::Verb::kChmod, .path = path});
   } else if (pick < 15) {
     const std::string file = kind == 'd' ? path + "/" + NameLike('f') : path;
-    co_await Make(program, {.verb = NameKernel::Verb::kOverwrite, .path = file});
+    std::ignore = co_await Make(program, {.verb = NameKernel::Verb::kOverwrite, .path = file});
   } else if (pick < 17) {
     auto entered = co_await Make(program, {.verb = NameKernel::Verb::kReach, .path = directory});
     if (!entered) co_return;
     co_await ChangeDirectory(program, std::move(entered->reached));
-    if (rng_.Chance(0.5)) co_await Make(program, {.verb = NameKernel::Verb::kOverwrite, .path = NameLike('f')});
+    if (rng_.Chance(0.5))
+      std::ignore = co_await Make(program, {.verb = NameKernel::Verb::kOverwrite, .path = NameLike('f')});
   } else if (pick < 18) {
-    co_await Make(program, {.verb = NameKernel::Verb::kLink, .path = path, .other = PathLike(path)});
+    std::ignore = co_await Make(program, {.verb = NameKernel::Verb::kLink, .path = path, .other = PathLike(path)});
   } else if (kind == 'd') {
     co_await RemoveTree(program, {}, path, 0);
   } else {
-    co_await Make(program, {.verb = NameKernel::Verb::kUnlink, .path = path});
+    std::ignore = co_await Make(program, {.verb = NameKernel::Verb::kUnlink, .path = path});
   }
 }
 
@@ -274,10 +275,10 @@ Task<> Renames::RemoveTree(Program* program, NameKernel::Place from, std::string
     if (kind == mount::Kind::kDirectory) {
       co_await RemoveTree(program, listing->reached, name, depth + 1);
     } else {
-      co_await Make(program, {.verb = NameKernel::Verb::kUnlink, .from = listing->reached, .path = name});
+      std::ignore = co_await Make(program, {.verb = NameKernel::Verb::kUnlink, .from = listing->reached, .path = name});
     }
   }
-  co_await Make(program, {.verb = NameKernel::Verb::kRmdir, .from = from, .path = path});
+  std::ignore = co_await Make(program, {.verb = NameKernel::Verb::kRmdir, .from = from, .path = path});
 }
 
 // ---- native clients --------------------------------------------------------------------------------
